@@ -38,6 +38,12 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 	return t
 }
 
+// Footprint implements [relay.Catalog].
+func (catalog) Footprint(args [][]byte, visit func(key []byte)) (named bool) {
+	r, refusal := commands.Resolve(args)
+	return refusal == "" && visitKeys(r.Spec, args, visit)
+}
+
 // moreServerCommands are the commands that a member answers itself, besides [serverCommands] and those of diskv.
 var moreServerCommands = []string{"asking", "debug", "echo", "lolwut", "memory", "pfselftest", "ping", "readonly", "readwrite", "sentinel", "time", "wait", "waitaof"}
 

@@ -1,6 +1,8 @@
 package kv
 
 import (
+	"slices"
+
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
@@ -73,12 +75,21 @@ func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
 func (p *Prepared) MayBeLogged(level release.Level) bool {
 	rides, narrow := p.MayRide()
 	switch {
-	case !rides || level < release.CountedReplies || p.spec.Flags&command.QueryOnly != 0:
+	case !rides || level < release.CountedReplies || p.spec.Flags&command.QueryOnly != 0 || p.readsUnnamed():
 		return false
 	case level >= release.BoundedLoggedReads:
 		return true
 	}
 	return narrow && p.spec.Flags&Fast != 0 && p.Values <= 1
+}
+
+// readsUnnamed reports whether a read may need values that it does not name. No leader can refuse it for a lost one, which would
+// stop every member.
+func (p *Prepared) readsUnnamed() bool {
+	if p.transaction == nil {
+		return command.ReadsUnnamed(p.spec)
+	}
+	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return command.ReadsUnnamed(c.spec) })
 }
 
 // OnlyReads reports whether the command changes nothing, even if it goes through the log as an operation of a session. It is not

@@ -118,7 +118,7 @@ func TestWhichReadsMayBeLogged(t *testing.T) {
 		"GET k": release.Sixth, "HGET k f": release.Sixth, "LLEN k": release.Sixth,
 		"LRANGE k 0 -1": release.Seventh, "ZUNION 1 k": release.Seventh, "DBSIZE": release.Seventh, "MGET k l": release.Seventh,
 		"DISKV.EXEC k 0 2 GET k": release.Seventh,
-		"RANDOMKEY":              0, "OBJECT ENCODING k": 0, "SCAN 0": 0,
+		"RANDOMKEY":              0, "OBJECT ENCODING k": 0, "SCAN 0": 0, "SORT_RO k BY w*": 0,
 	} {
 		p, refusal := kv.Prepare(kvtest.Args(t, line))
 		require.Empty(t, refusal, line)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	proxyrelay "diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
@@ -102,7 +103,7 @@ func endsLink(reply resp.Value) bool {
 	if reply.Kind != resp.KindError {
 		return false
 	}
-	return verdict.Of(reply) == verdict.Elsewhere || awaitsShard(reply) || verdict.CodeOf(reply.Err()) == verdict.ClusterDown
+	return verdict.Of(reply) == verdict.Elsewhere || awaitsShard(reply) || isLongRead(reply) || verdict.CodeOf(reply.Err()) == verdict.ClusterDown
 }
 
 // forwardedCommand is a command on its way to the member that executes it.
@@ -197,6 +198,11 @@ func (d *delivery) outwaited() bool {
 // awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.
 func awaitsShard(v resp.Value) bool {
 	return v.Kind == resp.KindError && verdict.AwaitsShard(string(v.Str))
+}
+
+// isLongRead reports whether a reply sends the read of a proxy back. Only that proxy can repeat it.
+func isLongRead(v resp.Value) bool {
+	return v.Kind == resp.KindError && string(v.Str) == proxyrelay.LongRead
 }
 
 // next returns the final answers of at least the first command, or begins its long reply.
@@ -381,7 +387,7 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 // endsWrites reports whether a reply proves that the other member has executed no later write of the connection.
 // In an older group, a write that misses its shard in the log stops no later one.
 func (d *delivery) endsWrites(v resp.Value) bool {
-	return (verdict.Of(v) == verdict.Elsewhere || awaitsShard(v)) && d.router.View().Level >= release.OrderedPipelines
+	return (verdict.Of(v) == verdict.Elsewhere || awaitsShard(v) || isLongRead(v)) && d.router.View().Level >= release.OrderedPipelines
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a
@@ -411,9 +417,12 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (a
 		}
 		return v, !cmd.unsure
 	case verdict.Again:
+		if isLongRead(v) && cmd.unsure {
+			return unknownResult(d.last), true
+		}
 		d.metMove = d.metMove || awaitsShard(v)
 		// A repetition would only add to an overload.
-		return v, !cmd.unsure && (string(v.Str) == Overloaded || awaitsShard(v) && d.outwaited())
+		return v, !cmd.unsure && (string(v.Str) == Overloaded || isLongRead(v) || awaitsShard(v) && d.outwaited())
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
 	case verdict.Unknown:

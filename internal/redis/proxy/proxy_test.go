@@ -27,6 +27,14 @@ func (catalog) Traits(args [][]byte) relay.Traits {
 		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
 }
 
+func (catalog) Footprint(args [][]byte, visit func([]byte)) bool {
+	named := len(args) > 1 && string(args[0]) != "EVAL"
+	if named {
+		visit(args[1])
+	}
+	return named
+}
+
 func (catalog) RESP2(_ [][]byte, reply []byte) []byte              { return reply }
 func (catalog) TransactionRESP2(_ [][][]byte, reply []byte) []byte { return reply }
 

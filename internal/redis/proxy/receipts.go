@@ -8,7 +8,7 @@ import (
 	"diskv/internal/redis/resp"
 )
 
-// The group holds the reply to a write until the next operation of its session, and sends writes back while it holds too much. So the
+// The group holds the reply to an operation until the next operation of its session, and sends writes back while it holds too much. So the
 // proxy acknowledges the replies of sessions that stay idle. A busy session needs no receipt, unless its reply is large.
 //
 // A receipt needs no login. It therefore also returns the job of a worker whose password no longer works. Unlike a revocation it

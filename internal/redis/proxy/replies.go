@@ -20,6 +20,8 @@ func (c *Conn) takeReply(reply []byte) {
 		c.takeSetupReply(reply)
 	case c.sent == 0:
 		c.breakLink("the member has sent a reply without a command: " + string(reply[:min(len(reply), 80)]))
+	case c.link.resumption.skipped > 0:
+		c.skip(reply)
 	default:
 		c.takeAnswer(c.queue[0], reply)
 	}
@@ -100,13 +102,17 @@ var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command wa
 func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	interrupts := relay.Interrupts(reply)
 	lacksSpace := interrupts && bytes.Contains(reply, []byte(relay.CannotHold))
-	if lacksSpace {
+	isLong := interrupts && bytes.Equal(reply, replyLongRead)
+	if lacksSpace || isLong {
 		c.hurryReceipts()
 		for _, later := range c.queue[1:c.sent] {
 			later.risky = later.risky && !later.message // it has not been published
 		}
 	}
 	switch {
+	case isLong && c.mayResume():
+		c.skip(reply)
+		return
 	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
 		c.breakLink(errorText(reply))
 		c.trouble.lacksSpace = lacksSpace
@@ -154,6 +160,8 @@ func (c *Conn) withdrawRest(lacksLogin bool) {
 // replyFor returns the reply that the application gets for that of the member.
 func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
 	switch {
+	case cmd.unread && !c.state.txFailed:
+		return errUnread
 	case cmd.aborts && !c.state.txFailed && c.state.resp3:
 		return resp.AppendNull(nil)
 	case cmd.aborts && !c.state.txFailed:
@@ -179,9 +187,12 @@ func refusesSession(reply []byte) bool {
 
 // answerKnown answers the first commands as long as they need no member.
 func (c *Conn) answerKnown() {
-	for !c.closing && !c.pinned && len(c.queue) > 0 && c.queue[0].answer != nil {
+	for !c.closing && !c.pinned && len(c.queue) > 0 {
+		c.refuseUnread()
 		cmd := c.queue[0]
 		switch {
+		case cmd.answer == nil:
+			return
 		case cmd.wait != nil && c.inputEnded:
 			c.close()
 		case c.mayHaveLeft(cmd):

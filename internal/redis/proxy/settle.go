@@ -20,7 +20,7 @@ import (
 const maxSettling = 20 * time.Minute
 
 var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
-	"it keeps that of a write for at least a minute, and up to 64 KiB for a read while it has space")
+	"it keeps a reply for at least a minute, but below feature level 0.7 that of a read only up to 64 KiB while it has space")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {
@@ -80,7 +80,10 @@ func (c *Conn) settle() {
 		case !overtaken || c.closing:
 			c.release(cmd)
 		case cmd.outcome == executed && cmd.answer == nil:
+			c.noteRead(cmd, cmd.kept)
 			c.fetch(i)
+		case cmd.outcome == revoked:
+			c.noteRead(cmd, errOvertaken)
 		}
 	}
 	if c.closing {

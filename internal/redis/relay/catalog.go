@@ -4,6 +4,8 @@ package relay
 type Catalog interface {
 	// Traits describes a command. The result is zero for a command that a member answers itself.
 	Traits(args [][]byte) Traits
+	// Footprint calls visit for the keys that a command may read or change. It returns false if it may touch others too.
+	Footprint(args [][]byte, visit func(key []byte)) (named bool)
 	// RESP2 converts the kept reply to a command for a client of RESP2.
 	RESP2(args [][]byte, reply []byte) []byte
 	// TransactionRESP2 is RESP2 for the reply to a transaction with these commands.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/settle"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
@@ -35,8 +36,8 @@ type batch struct {
 	pops     bool              // all its requests are blocking pops; see pops.go
 	popBytes int64             // its part of Member.heldPops
 	// messages is the kind of the publications that its writes carry; 0: none.
-	messages   batchKind
-	wideRiders int
+	messages batchKind
+	level    release.Level // of the group at its first request
 	batchMemory
 	bytes int // size of the commands
 	words int // their number of arguments
@@ -52,6 +53,8 @@ type batch struct {
 	call   pubsub.Call   // lasts from its first request with counts of subscribers
 	passed bool          // messages may pass it; see Replies.letPushesPass
 	done   chan struct{} // capacity 1
+
+	refused int // the last requests, from the first one that the stop of the pipeline refuses
 
 	// Written by the loop.
 	wrote      bool // the previous batch had writes
@@ -73,9 +76,12 @@ type batch struct {
 
 // batchMemory is reused by later batches.
 type batchMemory struct {
-	reqs     []request // must not move while the loop uses it
-	commands []byte    // the encoding of small commands
-	replies  []byte    // room for the replies of this member
+	reqs      []request // must not move while the loop uses it
+	commands  []byte    // the encoding of small commands
+	replies   []byte    // room for the replies of this member
+	riderKeys riderKeys
+	results   []settle.Result // of the requests, after a part
+	steps     []settle.Step   // for these results
 }
 
 // spareMemory holds each *batchMemory that is too large for an idle client.
@@ -110,11 +116,6 @@ const (
 func (b *batch) add(req *command.Request, kind batchKind) bool {
 	size := req.Command.Size()
 	held, onlyPops := b.charge(req, kind)
-	// Where the store counts the replies, their sizes need no estimate.
-	// In a cache, the marks also let it send back the writes that would outrun their evictions.
-	// They also stop the writes behind a command that lacks a count of subscribers, or that has to wait.
-	needsMark := held > 0 || b.pops || req.Command.Counts.Has(audience.Refusable) || req.Grows && (b.member.isCache.Load() || b.mixed && mayAmplify(req.Spec))
-	counts := kind == writes && (b.counted || needsMark && req.Encoded == nil && b.member.Router.View().Level >= release.CountedReplies)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
 		b.rewrites = false
@@ -124,20 +125,21 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	} else if grown := b.conn.GrowBatch(b.memoryWith(req, size)); !grown {
 		return false
 	}
-	if kind != b.kind {
-		carried, wide := b.carries(req, kind)
-		if !carried {
+	if kind != b.kind && !b.carries(req, kind) {
+		return false
+	}
+	if kind == writes {
+		if joins := b.logExposed(req); !joins {
 			return false
-		}
-		if wide {
-			b.wideRiders++
 		}
 	}
 	if kind < forwards {
 		b.beginCall(req)
 	}
 	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
-	req.Command.OpensCount, req.Command.Counted = counts && !b.counted, counts && b.counted
+	counts := kind == writes && (b.counted || b.needsCount(req, held))
+	req.Command.OpensCount = counts && !b.counted && !b.mixed // otherwise an earlier read may yet be logged
+	req.Command.Counted = counts && !req.Command.OpensCount
 	if len(b.reqs) == cap(b.reqs) { // append would round up, beyond the share and beyond keptBatch
 		b.reqs = append(make([]request, 0, max(2*len(b.reqs), 1)), b.reqs...)
 	}
@@ -159,8 +161,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	case kind < forwards && req.Encoded == nil:
 		added.Encoded = b.encode(&req.Command, size)
 	}
-	if b.ordered && b.kind == writes && added.isRead() && req.Keyed {
-		added.guard = b.encodeGuard(req)
+	if b.kind == writes && added.isRead() {
+		b.riderKeys.add(&added.Request, len(b.reqs)-1)
 	}
 	if kind != b.kind && added.isMessage() {
 		b.messages = kind
@@ -172,7 +174,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.mixed = b.mixed || kind != b.kind
 	b.counted = b.counted || counts
 	b.tracker = b.session.Tracker
-	b.bytes += size + len(added.guard)
+	b.bytes += size
 	b.words += len(req.Command.Args)
 	b.expected += b.probableReply(req)
 	b.held = min(b.held+held, maxHeld)
@@ -202,16 +204,32 @@ func (b *batch) probableReply(req *command.Request) int {
 }
 
 // forRequests returns the part of the memory that needs a share of [conn.Conn.GrowBatch].
-func (m *batchMemory) forRequests() int { return cap(m.reqs)*requestBytes + cap(m.commands) }
+func (m *batchMemory) forRequests() int {
+	return cap(m.reqs)*requestBytes + cap(m.commands) + m.riderKeys.bytes()
+}
 
-// mayAmplify reports whether a growing write may store much more than its arguments. The views of riders would keep each result.
-func mayAmplify(s *kv.Spec) bool { return s.Flags&kv.Fast == 0 && s.Name != "set" }
+// needsCount reports whether the store must count a write and all later ones, so that it can send them back. held is its charge.
+func (b *batch) needsCount(req *command.Request, held int) bool {
+	switch {
+	case req.Encoded != nil || b.level < release.CountedReplies:
+		return false
+	case held > 0: // the size of its reply then needs no estimate
+		return true
+	case b.mixed, req.OnlyReads(): // a read may be too costly for the log
+		return true
+	case b.pops, req.Command.Counts.Has(audience.Refusable): // it may have to wait, or lack a count of subscribers
+		return true
+	}
+	return req.Grows && b.member.isCache.Load() // it may outrun its evictions
+}
 
 // begin prepares an empty batch for its first request.
 func (b *batch) begin(kind batchKind) {
 	b.kind = kind
 	b.listens = b.session.Listens()
-	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
+	view := b.member.Router.View()
+	b.level = view.Level
+	b.ordered = kind == writes && repeatsElsewhere(view, b.session.Forwarded)
 	if b.reqs == nil {
 		b.takeSpare()
 	}
@@ -239,7 +257,7 @@ func (b *batch) takes(req *command.Request, kind batchKind, size int) bool {
 		return false
 	case kind != b.kind:
 		return true // see carries
-	case (b.ordered || b.counted) && req.Encoded != nil:
+	case (b.ordered || b.counted || b.mixed) && req.Encoded != nil:
 		return false // its encoding lacks the mark
 	}
 	return b.messages == 0 || !req.MayPublish() // its messages would overtake those of the batch
@@ -311,7 +329,9 @@ func (b *batch) reset() {
 		b.popBytes = 0
 		b.pops = false
 	}
-	b.messages, b.wideRiders = 0, 0
+	b.messages = 0
+	b.refused = 0
+	b.riderKeys.keys = b.riderKeys.keys[:0]
 	b.window.requests = 0
 	b.starvedAt = 0
 	b.allow.Room = nil
@@ -365,8 +385,9 @@ func (b *batch) submit(r *replica.Replica) {
 	if b.kind == writes {
 		b.awaited++
 		b.restamp(part)
-		b.openWindow(part, r.Level())
 		b.takePlaces(part)
+		b.openWindow(part)
+		b.allow.Bytes += b.places * placeBytes / 2
 		b.submitWrites(r, part)
 		return
 	}
@@ -435,6 +456,7 @@ func (b *batch) drop(answered int) {
 	b.endLongReads() // one that has not run begins again with its request
 	b.reqs = slices.Delete(b.reqs, 0, answered)
 	b.submitted = 0
+	b.refused = 0
 	if len(b.reqs) > 0 {
 		b.kind = b.reqs[0].kind
 	}

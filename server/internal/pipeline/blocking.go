@@ -72,8 +72,8 @@ func (e *executor) block(req *command.Request) (atOnce bool) {
 	if e.conn.Quitting() || e.killed() {
 		return false
 	}
-	if e.replies.halts(req) {
-		e.reject(req, e.replies.halt.refusal)
+	if refusal := e.replies.stop.refusal(req); refusal != "" {
+		e.reject(req, refusal)
 		return false
 	}
 	b := e.newBlockingCall(req)
@@ -91,7 +91,6 @@ func (e *executor) block(req *command.Request) (atOnce bool) {
 	e.out.LockWriter()
 	if refusal != "" {
 		e.reject(req, refusal)
-		e.replies.endForwarded()
 		return false
 	}
 	b.finish(reply)
@@ -196,7 +195,7 @@ func (b *blockingCall) checkClient(attempt context.Context, after time.Duration)
 // outwaitsMove reports whether an answer is the refusal for a moving shard, and the call has time for another wait. A worker
 // has asked to wait, and many end at any error. A null would be wrong, because the shard may have elements.
 func (b *blockingCall) outwaitsMove(reply []byte, refusal string) bool {
-	if b.executor.outlastsMoves() || b.replies.halt.invitesRetry() {
+	if b.executor.outlastsMoves() || b.replies.stop.Invitation() != "" {
 		return false
 	}
 	if command.IsError(reply) {

@@ -42,7 +42,7 @@ const (
 	publication
 	otherMember
 	refusedWrite
-	halted
+	stopped
 	lowDisk
 )
 
@@ -96,11 +96,11 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	case !e.runsHere(req, d):
 		return otherMember, ""
 	}
-	if refusal := e.refuseWrite(req); refusal != "" && !e.tries(req) {
+	if refusal := e.member.tooFull(req); refusal != "" && !e.tries(req) {
 		return refusedWrite, refusal
 	}
-	if e.replies.halts(req) {
-		return halted, e.replies.halt.refusal
+	if refusal := e.replies.stop.refusal(req); refusal != "" {
+		return stopped, refusal
 	}
 	if passed < lowDisk && e.member.needsScreening(req) && !e.tries(req) {
 		return lowDisk, ""
@@ -172,9 +172,7 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 		e.enqueuePublication(req)
 	case otherMember:
 		e.elsewhere(req, d)
-	case refusedWrite:
-		e.refuseForDisk(req, refusal)
-	case halted, leftCluster:
+	case refusedWrite, stopped, leftCluster:
 		e.reject(req, refusal)
 	case lowDisk:
 		e.executeScreened(req)

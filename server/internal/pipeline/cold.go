@@ -32,7 +32,7 @@ func (b *batch) limitCold(r *replica.Replica, requests int) int {
 	var fetches []*cold.Fetch
 	left := maxColdBytes
 	for i := range requests {
-		if b.reqs[i].kind != writes {
+		if !b.reqs[i].isLogged() {
 			continue
 		}
 		fetches = values.Needs(fetches[:0], b.reqs[i].Encoded, left)

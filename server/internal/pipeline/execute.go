@@ -5,9 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/redis/resp"
 	"diskv/kv"
-	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/movewait"
@@ -68,7 +66,7 @@ func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	begun := time.Now()
 	defer e.noteStall(begun)
 	switch {
-	case e.replies.halt.invitesRetry():
+	case e.replies.stop.Invitation() != "":
 		return e.member.Router.View().Locate(p)
 	case repeated:
 		return e.member.Router.Await(p)
@@ -125,23 +123,25 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 		return
 	}
 	e.reject(req, e.redirect(req, d))
-	e.replies.endForwarded()
 }
 
 // reject answers a request with an error, after the requests before it.
 func (e *executor) reject(req *command.Request, refusal string) {
 	e.conn.DelayPolling()
 	e.settle()
-	req.Stats.Reject()
-	e.replies.Fail(refusal)
+	e.replies.refuse(req, refusal)
 }
 
-// enqueue adds a request to this batch or to the next one, unless its pipeline has halted.
+// enqueue adds a request to this batch or to the next one, unless its pipeline has stopped.
 func (e *executor) enqueue(req *command.Request, kind batchKind) {
 	if e.batch.idleKind != 0 && (kind == writes || kind == publications || kind == shardPublications) {
 		e.giveUpTrials()
 	}
-	for !e.replies.halts(req) {
+	for {
+		if refusal := e.replies.stop.refusal(req); refusal != "" {
+			e.rejectStopped(req, refusal)
+			return
+		}
 		if req.Spec == command.Transaction && len(e.batch.reqs) == 0 {
 			e.conn.In.AwaitTicket(req.Command.Size())
 		}
@@ -150,7 +150,6 @@ func (e *executor) enqueue(req *command.Request, kind batchKind) {
 		}
 		e.finishBatch()
 	}
-	e.rejectHalted(req)
 }
 
 // add is [batch.add] for a request that follows all early replies so far.
@@ -191,7 +190,7 @@ func (e *executor) runBatch() []command.Request {
 		return nil
 	}
 	if e.conn.Quitting() && e.session.Forwarded {
-		return nil // see endForwarded
+		return nil // the other member repeats these requests, and none may overtake the one that has ended the connection
 	}
 	if b.kind == publications || b.kind == shardPublications {
 		e.publish(b)
@@ -207,22 +206,20 @@ func (e *executor) runBatch() []command.Request {
 		if !submitted || e.missedByNode() {
 			for i := range b.reqs {
 				e.replies.begin(&b.reqs[i])
-				b.reqs[i].Stats.Reject()
-				e.replies.Fail("CLUSTERDOWN " + node.ErrStopped.Error() + "; the command was not executed")
+				e.replies.refuse(&b.reqs[i].Request, "CLUSTERDOWN "+node.ErrStopped.Error()+"; the command was not executed")
 			}
-			e.replies.endForwarded()
 			return nil
 		}
 		if b.pops && e.lostPops() {
 			e.refundPops()
 			return nil
 		}
-		b.reviewRiders()
+		e.decide()
 		if b.listens {
 			e.replies.orderPushes(b.reqs)
 		}
 		b.setWaiting(b.window.owed)
-		answered := e.outcomes()
+		answered := e.takeSteps()
 		b.setWaiting(0)
 		wholePart := answered >= b.submitted
 		b.drop(answered)
@@ -255,42 +252,12 @@ func (e *executor) runBatch() []command.Request {
 	return nil
 }
 
-// tryFinishBatch answers the executed part of a batch, unless a reply is large or a request needs more work. Only reads may
-// remain. It never blocks.
-func (e *executor) tryFinishBatch(now time.Duration) bool {
-	b := &e.batch
-	if e.out.Len()+b.replyBytes >= conn.FlushBytes {
-		return false
-	}
-	part, rest := b.reqs[:b.submitted], b.reqs[b.submitted:]
-	for i := range part {
-		if !part[i].executed() || invitesRetry(part[i].reply) || isUnknown(part[i].reply) {
-			return false
-		}
-	}
-	for i := range rest {
-		if rest[i].kind != reads || len(part) == 0 {
-			return false
-		}
-	}
-	defer e.replies.resume(e.replies.mute)
-	for i := range part {
-		e.replies.begin(&part[i])
-		e.replies.complete(&part[i], now)
-	}
-	if len(rest) == 0 {
-		b.reset()
-	} else {
-		b.drop(len(part))
-	}
-	return true
-}
-
 // awaitBatch submits the batch, and waits until it is finished or the node ends. It
 // returns false if the node had ended before.
 func (e *executor) awaitBatch() bool {
 	e.out.LockWriter()
 	e.out.SetUnsent(0) // a parked batch sends nothing
+	e.batch.refused = len(e.batch.reqs) - max(e.replies.stop.admitted(e.batch.reqs), 1)
 	var late <-chan time.Time
 	e.batch.passed = e.out.Urgent()
 	if e.batch.passed {
@@ -324,82 +291,3 @@ func (e *executor) missedByNode() bool {
 		return false
 	}
 }
-
-// outcomes answers the finished requests of the batch, and returns their number. The
-// caller submits the remaining ones again.
-func (e *executor) outcomes() int {
-	reqs, now := e.batch.reqs, e.member.Node.Uptime()
-	e.out.Expect(e.batch.replyBytes)
-	e.publishDue(reqs) // before a slow client can delay them
-	laterBytes := e.batch.replyBytes
-	for i := 0; i < len(reqs); i++ {
-		if e.relayEnded() {
-			break // no later request may be forwarded or published
-		}
-		req := &reqs[i]
-		e.batch.setWaiting(e.batch.window.waiting - len(req.reply))
-		e.replies.begin(req)
-		laterBytes -= len(req.reply)
-		req.adopted = e.replies.adopt(req)
-		if !req.adopted {
-			e.replies.expect(len(req.reply), laterBytes)
-		}
-		halted := req.outcome == replica.Deferred && e.replies.halts(&req.Request)
-		if req.isMessage() && req.outcome != replica.Done && !halted {
-			e.publishDue(reqs[i:])
-		}
-		switch {
-		case halted:
-			req.Stats.Reject()
-			e.replies.Fail(e.replies.halt.refusal)
-		case req.outcome == replica.Deferred, req.outcome == replica.Declined, req.outcome == replica.NotLeader && e.runsAtFollower(req):
-			return i
-		case req.long != nil:
-			e.stream(req)
-			if e.batch.kind == writes {
-				e.replies.flushStaged()
-			}
-		case req.lacksCounts() && req.recounts == maxRecounts:
-			req.reply = errUncountable
-			e.replies.complete(req, now)
-		case req.lacksCounts():
-			e.recount(req, reqs[i+1:])
-			return i
-		case req.executed():
-			e.replies.complete(req, now)
-		case req.outcome == replica.Overloaded:
-			req.Stats.Reject()
-			e.replies.Fail(route.Overloaded)
-			e.replies.endForwarded()
-		case req.outcome == replica.NoLeader:
-			req.Stats.Reject()
-			e.replies.Fail(e.member.noLeader())
-			e.replies.endForwarded()
-		case !req.undone():
-			req.reply = replyUnknown
-			e.replies.complete(req, now)
-			e.replies.endForwarded()
-		case e.session.Forwards():
-			i += e.forwardUndone(reqs[i:]) - 1
-			continue
-		default:
-			req.Stats.Reject()
-			e.replies.Fail(e.redirect(&req.Request, e.awaitShard(&req.Prepared, true)))
-			e.replies.endForwarded()
-		}
-		if !req.recorded || req.undone() {
-			e.session.Invalidate(req.keys)
-		}
-		e.replies.flushIfLarge()
-	}
-	return len(reqs)
-}
-
-// runsAtFollower reports whether this member can still execute a request after it has lost the
-// leadership.
-func (e *executor) runsAtFollower(req *request) bool {
-	d := e.member.Router.View().Locate(&req.Prepared)
-	return !d.Here && e.batch.kind != staleReads && e.runsHere(&req.Request, d)
-}
-
-var replyUnknown = resp.AppendError(nil, "UNKNOWNRESULT the command may have been executed, or may yet be: its outcome could not be learned in time")

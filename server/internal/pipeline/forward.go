@@ -2,13 +2,12 @@ package pipeline
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/settle"
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/route"
 )
@@ -19,34 +18,13 @@ func (p *Pipeline) BeginForwarded() {
 	p.session.State.NoEvict = true
 	p.session.State.Member = true
 	p.session.State.Link = true
-	p.replies.refusing = false
+	p.replies.stop.Resume()
 }
 
 // repeatsElsewhere reports whether a member repeats the writes of a connection that miss their shard, and the log
 // can keep their order. A client that gets MOVED orders its commands itself, as in Redis Cluster.
 func repeatsElsewhere(v *route.View, forwarded bool) bool {
 	return v.Sharded() && v.Level >= release.OrderedPipelines && (v.Forwards || forwarded)
-}
-
-// endForwarded closes a forwarded connection after a command that may not be executed.
-// The other member repeats this command and all later ones in order, so none of them may be
-// executed now.
-func (w *Replies) endForwarded() {
-	if w.session.Forwarded {
-		w.conn.Quit()
-	}
-}
-
-// refuseWrite returns the error for a write that the state of the disks forbids, or "".
-// After such a refusal a forwarded connection executes no write until the next
-// DISKV.FORWARDED. The other member may repeat the refused write, and no later one may
-// overtake it. Pollers call it, so it must not block.
-func (e *executor) refuseWrite(req *command.Request) string {
-	refusal := e.member.tooFull(req)
-	if refusal == "" && e.replies.refusing && req.Write {
-		return "TRYAGAIN an earlier write of this connection was refused; this one was not executed"
-	}
-	return refusal
 }
 
 // forwardsTo reports whether this member forwards a command with that destination.
@@ -82,34 +60,36 @@ func (e *executor) redirect(req *command.Request, d route.Destination) string {
 func (e *executor) forward(reqs []request, overtaken bool) {
 	for len(reqs) > 0 && !e.relayEnded() {
 		n := 1
-		if req := &reqs[0]; e.replies.haltsForwarded(&req.Request) {
+		if refusal := e.replies.stop.refusalElsewhere(&reqs[0].Request); refusal != "" {
 			e.out.LockWriter()
-			e.replies.begin(req)
-			req.Stats.Reject()
-			e.replies.Fail(e.replies.halt.refusal)
+			e.replies.begin(&reqs[0])
+			e.replies.refuse(&reqs[0].Request, refusal)
 		} else {
-			n = e.unhalted(reqs)
+			n = e.unstoppable(reqs)
 			e.forwardPart(reqs[:n], overtaken)
 		}
 		reqs = reqs[n:]
 	}
 }
 
-// unhalted returns how many of the first requests the router gets together. The router knows no halt. So a write that may publish
-// waits for the earlier replies, unless it travels with all these requests. It would take a round trip of its own anyway.
-func (e *executor) unhalted(reqs []request) int {
+// unstoppable returns how many of the first requests the router gets together. The router knows no stop. So a write waits for the
+// replies to earlier reads, and one that may publish waits for all replies, unless it travels with all these requests. Each
+// would take a round trip of its own anyway.
+func (e *executor) unstoppable(reqs []request) int {
+	reqs = reqs[:max(e.replies.stop.admitted(reqs), 1)]
 	view, oneTrip := e.member.Router.View(), true
 	first := view.Locate(&reqs[0].Prepared)
-	for i := 1; i < len(reqs) && !e.session.Native; i++ {
-		oneTrip = oneTrip && reqs[i-1].Write && view.Locate(&reqs[i].Prepared) == first
-		if e.replies.halts(&reqs[i].Request) || !oneTrip && reqs[i].MayPublish() {
+	for i := 1; i < len(reqs); i++ {
+		followsRead := !reqs[i-1].Write
+		oneTrip = oneTrip && !followsRead && view.Locate(&reqs[i].Prepared) == first
+		if followsRead && reqs[i].Write || !oneTrip && reqs[i].MayPublish() && !e.session.Native {
 			return i
 		}
 	}
 	return len(reqs)
 }
 
-// forwardPart is forward for requests that no halt can stop any more.
+// forwardPart is forward for requests that no earlier reply can stop any more.
 func (e *executor) forwardPart(reqs []request, overtaken bool) {
 	defer e.noteStall(time.Now())
 	commands := make([]*kv.Prepared, len(reqs))
@@ -142,23 +122,16 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 	e.member.Router.ForwardPipelined(commands, len(reqs) == 1 && reqs[0].Fresh, &e.moveWaits, relay, answer)
 }
 
-// forwardUndone sends requests to another member after this one has lost their shard, or can no
-// longer execute them. It takes the first requests that were certainly not executed, or all reads up to the next write, and returns
-// their number.
-func (e *executor) forwardUndone(reqs []request) int {
+// forwardFirst takes the steps of the first requests that go to another member, and returns their number.
+func (e *executor) forwardFirst(reqs []request) int {
 	n := 0
-	for n < len(reqs) && reqs[n].undone() && reqs[n].outcome != replica.Overloaded && reqs[n].outcome != replica.NoLeader {
+	for n < len(reqs) && reqs[n].step.Action == settle.Forward {
 		n++
-	}
-	if e.batch.kind != writes {
-		for n < len(reqs) && reqs[n].isRead() {
-			n++ // a later read must not show an older state
-		}
 	}
 	if n == len(reqs) { // no reply waits behind them
 		e.replies.letPushesPass()
 	}
-	e.forward(reqs[:n], slices.ContainsFunc(reqs[n:], func(later request) bool { return later.kind == writes && later.mayHaveRun() }))
+	e.forward(reqs[:n], reqs[0].step.Overtaken)
 	return n
 }
 

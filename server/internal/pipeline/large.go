@@ -41,7 +41,7 @@ func (p *Pipeline) handleLarge(cmd *command.Command) {
 // copy from the socket.
 func (p *Pipeline) encodeLarge(cmd *command.Command) {
 	req := &cmd.Request
-	if !p.conn.In.Large() || cmd.Refusal != "" || !req.Write || req.Encoded != nil || req.Publishes() {
+	if !p.conn.In.Large() || cmd.Refusal != "" || !req.Write || req.OnlyReads() || req.Encoded != nil || req.Publishes() {
 		return
 	}
 	if req.StampedAt != 0 { // its counts cannot change any more

@@ -104,7 +104,7 @@ func (e *executor) executeIdle(req *command.Request) {
 	encoded, refusal := req.Command.Append(nil), ""
 	e.member.withValues(encoded, func() { refusal = e.member.Dispatcher.AdmitIdle(encoded) })
 	if refusal != "" {
-		e.refuseForDisk(req, refusal)
+		e.reject(req, refusal)
 		return
 	}
 	e.executeUnlessRefused(req)
@@ -147,12 +147,6 @@ func (e *executor) executeUnlessRefused(req *command.Request) {
 		e.execute(req, lowDisk)
 		return
 	}
-	e.refuseForDisk(req, refusal)
-}
-
-// refuseForDisk answers a write with a refusal. See [executor.refuseWrite] for the later ones.
-func (e *executor) refuseForDisk(req *command.Request, refusal string) {
-	e.replies.refusing = e.session.Forwarded
 	e.reject(req, refusal)
 }
 

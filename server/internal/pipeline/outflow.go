@@ -186,9 +186,10 @@ func (o *outflow) end(req *request) {
 		o.conn.HangUp()
 	case o.refusal != "":
 		o.out.Truncate(o.start)
-		o.replies.Fail(refusalFor(req, o.refusal))
+		o.replies.failRequest(&req.Request, refusalFor(req, o.refusal))
 	case !o.left && !o.staged && command.IsError(o.out.Since(o.start)):
-		o.replies.haltIfRetried(o.out.Since(o.start))
+		o.replies.stop.note(o.out.Since(o.start))
+		o.replies.stop.noteRequest(&req.Request, o.out.Since(o.start))
 		o.member.Traffic.CountError(o.out.Since(o.start + 1))
 	default:
 		failed = false

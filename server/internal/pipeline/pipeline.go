@@ -6,7 +6,8 @@
 //  1. The resolver finds its entry, its keys and its shard (resolve.go).
 //  2. One list of checks decides whether it runs, is refused, or has to wait (checks.go).
 //  3. The executor adds it to the batch for the event loop or for another member (execute.go, riders.go), or lets it block (blocking.go, pops.go).
-//  4. [Replies] appends its reply to the output, and the recorder counts it.
+//  4. Package settle decides whether it is answered or repeated (outcomes.go), and which later ones its failure stops (stop.go).
+//  5. [Replies] appends its reply to the output, and the recorder counts it.
 //
 // A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).
 package pipeline
@@ -61,7 +62,7 @@ type Pipeline struct {
 func (m *Member) Open(c *conn.Conn, s *session.Session) *Pipeline {
 	own := client{member: m, conn: c, out: &c.Out, session: s}
 	p := &Pipeline{client: own, resolver: resolver{client: own}, log: &recorder{client: own}}
-	p.replies = &Replies{client: own, log: p.log}
+	p.replies = &Replies{client: own, log: p.log, stop: stop{client: own}}
 	p.resolver.forecast = &p.replies.forecast
 	p.executor = executor{client: own, replies: p.replies, batch: batch{client: own, log: p.log, done: make(chan struct{}, 1)}}
 	p.executor.submit[0] = p.executor.batch.submit
@@ -83,6 +84,9 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	}
 	if p.session.Relay {
 		p.executor.nextWait = forwardedWait{p.resolver.prefix.Millis, p.resolver.prefix.Ticket}
+		if p.resolver.prefix.Resumes {
+			p.replies.stop.Resume()
+		}
 	}
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
@@ -152,7 +156,7 @@ func (p *Pipeline) AwaitMore() bool {
 	if !p.conn.In.MayHaveMore() {
 		p.executor.moveWaits.Reset()
 	}
-	return p.replies.awaitPipeline()
+	return p.replies.stop.awaitPipeline()
 }
 
 // Quit implements [conn.Service]. No message follows the reply to QUIT.
@@ -164,7 +168,7 @@ func (p *Pipeline) Pollable() bool {
 	if s.Listens() || s.Tx.Open || s.Tx.Memory() > 0 {
 		return false
 	}
-	return p.replies.halt.refusal == "" && !p.member.Monitors.Any()
+	return !p.replies.stop.IsActive() && !p.member.Monitors.Any()
 }
 
 // Traits implements [conn.Service].

@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/settle"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -146,7 +147,7 @@ func TestRepliesKeepTheOrderOfTheirCommands(t *testing.T) {
 		w := newWorld(t)
 		w.send("SET k 1", "GET 2", "PING", "SET k 3", "SET k v WHAT", "GET 4")
 		require.Equal(t, "+1 +2 +PONG +3 -ERR syntax error +4", w.received())
-		require.Equal(t, []int{3, 1}, w.batches)
+		require.Equal(t, []int{2, 1, 1}, w.batches, "a write waits for the reply to a read")
 	})
 }
 
@@ -159,6 +160,17 @@ func TestEarlyRepliesAreBounded(t *testing.T) {
 		}
 		require.Equal(t, []int{1}, w.batches)
 		require.Equal(t, "+1"+strings.Repeat(" +PONG", maxEarlyReplies+1), w.received())
+	})
+}
+
+func TestNoForwardedWriteChangesTheKeyOfAFailedRead(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("HGET k -IOERR", "DEL other", "DEL k", "GET k", "HGET list -WRONGTYPE", "DEL list")
+		require.Equal(t, "-IOERR x +other -"+settle.ErrUnread+" +k -WRONGTYPE x +list", w.received())
+		require.False(t, w.AwaitMore(), "the client has fallen silent")
+		w.send("DEL k")
+		require.Equal(t, "+k", w.received())
 	})
 }
 
@@ -218,7 +230,7 @@ func TestPollerGivesUpAtEveryObstacle(t *testing.T) {
 			"monitor":     func(w *world) { w.member.Monitors.Set(nil, true) },
 			"follower":    func(w *world) { w.view.Leading = false },
 			"full disk":   func(w *world) { w.lowDisk = true },
-			"halt":        func(w *world) { w.replies.halt.refusal = "TRYAGAIN" },
+			"stop":        func(w *world) { w.replies.stop.note([]byte("-TRYAGAIN later\r\n")) },
 		} {
 			require.False(t, takes("SET k v", change), name)
 		}

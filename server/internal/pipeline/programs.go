@@ -42,7 +42,6 @@ func (e *executor) executeWithPrograms(req *command.Request) {
 	e.finishBatch()
 	if !router.HasPrograms() && !router.AwaitPrograms() {
 		e.reject(req, "CLUSTERDOWN the command was not executed: the group has no leader that knows the functions and scripts of the cluster")
-		e.replies.endForwarded()
 		return
 	}
 	if e.missesChanges(req) {

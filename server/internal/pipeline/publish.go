@@ -40,14 +40,14 @@ func (e *executor) publish(b *batch) {
 }
 
 // publishDue delivers the messages among some requests, up to the first other request that has not been executed. It
-// delivers none after a halt.
+// delivers none that the stop refuses.
 func (e *executor) publishDue(reqs []request) {
 	var due []*request
 	for i := 0; i < len(reqs) && (e.batch.messages != 0 || reqs[0].isMessage()); i++ {
 		req := &reqs[i]
-		if req.isMessage() && !e.replies.halts(&req.Request) {
+		if req.isMessage() && e.replies.stop.refusal(&req.Request) == "" {
 			due = append(due, req)
-		} else if !req.executed() || invitesRetry(req.reply) {
+		} else if !req.isPlainlyAnswered() {
 			break
 		} else if req.kind == writes {
 			e.replies.wrote = max(e.replies.wrote, req.slot)

@@ -39,14 +39,6 @@ func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
 	return ""
 }
 
-// endRelayAfter closes a relay after a reply that interrupts it. The proxy settles this command and all later ones,
-// and none of these may overtake it.
-func (w *Replies) endRelayAfter(reply []byte) {
-	if w.session.Relay && !w.session.InExec && relay.Interrupts(reply) {
-		w.conn.Quit()
-	}
-}
-
 // relayEnded reports whether a relay may execute nothing more.
 func (c *client) relayEnded() bool { return c.session.Relay && c.conn.Quitting() }
 

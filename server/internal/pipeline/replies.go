@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/settle"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/paxos"
@@ -23,10 +24,9 @@ type Replies struct {
 	mute         mute
 	droppedError bool          // the running handler has failed without a reply
 	waited       time.Duration // by the running handler, in Await
-	halt         halt
+	stop         stop
 	step         streamedStep
 	capturing    bool // the current reply is not for the client, or not in its final form
-	refusing     bool // a forwarded connection executes no write until the next DISKV.FORWARDED
 
 	wrote     paxos.Slot // slot of the latest write that was executed here
 	ordered   paxos.Slot // the same at the latest message for the other members
@@ -37,8 +37,7 @@ type Replies struct {
 // Reply appends a RESP3 reply, converted to the client's protocol version.
 func (w *Replies) Reply(resp3 []byte) {
 	if command.IsError(resp3) {
-		w.haltIfRetried(resp3)
-		w.haltIfUnknown(resp3)
+		w.stop.note(resp3)
 		w.member.Traffic.CountError(resp3[1:])
 		w.droppedError = w.drops()
 	}
@@ -54,6 +53,19 @@ func (w *Replies) Reply(resp3 []byte) {
 
 // Fail appends an error, whose text begins with its code.
 func (w *Replies) Fail(text string) { w.Reply(resp.AppendError(nil, text)) }
+
+// failRequest is Fail for the reply to a request.
+func (w *Replies) failRequest(req *command.Request, text string) {
+	reply := resp.AppendError(nil, text)
+	w.Reply(reply)
+	w.stop.noteRequest(req, reply)
+}
+
+// refuse answers a request that was not executed, and counts it.
+func (w *Replies) refuse(req *command.Request, refusal string) {
+	req.Stats.Reject()
+	w.failRequest(req, refusal)
+}
 
 // Raw appends bytes that need no conversion.
 func (w *Replies) Raw(b []byte) {
@@ -109,7 +121,11 @@ func (w *Replies) complete(req *request, now time.Duration) {
 		w.replyTo(req)
 		size = w.out.Len() - start
 	}
-	w.count(req, now, size, command.IsError(req.reply))
+	failed := command.IsError(req.reply)
+	if failed {
+		w.stop.noteRequest(&req.Request, req.reply)
+	}
+	w.count(req, now, size, failed)
 	req.reply, req.adopted = nil, false
 	if req.Write {
 		w.wrote = max(w.wrote, req.slot)
@@ -179,7 +195,7 @@ func (w *Replies) flush() bool {
 // adopt gives the output a very large reply without a copy, if the client gets it as it is. A full member has no memory for
 // that copy while its next script runs. [Replies.complete] and [Replies.flushIfLarge] must follow.
 func (w *Replies) adopt(req *request) bool {
-	if len(req.reply) < maxReplies || !req.executed() || command.IsError(req.reply) || w.capturing || w.drops() || w.session.InExec {
+	if len(req.reply) < maxReplies || req.step.Action != settle.Answer || command.IsError(req.reply) || w.capturing || w.drops() || w.session.InExec {
 		return false
 	}
 	converter := req.Converter()

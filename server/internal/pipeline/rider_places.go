@@ -31,12 +31,11 @@ func (p *riderPlaces) offer() int {
 // takePlaces gives each rider of a part of writes its place.
 func (b *batch) takePlaces(part []request) {
 	for i := 0; b.mixed && i < len(part); i++ {
-		if part[i].isRead() {
+		if part[i].isRider() {
 			b.places++
 		}
 	}
 	b.member.places.taken += b.places
-	b.allow.Bytes += b.places * placeBytes / 2
 }
 
 // freePlaces ends the places of a finished part. Its replies count as unsent from now on, and its views in the pool of readers.

@@ -13,10 +13,12 @@ import (
 // rider, directly before the next write. The client's goroutine publishes the messages when the writes before them have their outcome.
 //
 // Invariants:
-//  1. A rider's reply counts only if all earlier requests have run before it. Otherwise the rider runs again.
-//  2. A rider runs again only if no later write may have run. Otherwise it gets an error.
-//  3. Reads behind the last write are no riders. They are the next part of the batch, and run as queries.
+//  1. No write of its batch may change a key of a rider. Such a read goes through the log instead (exposed_reads.go).
+//  2. Reads behind the last write are no riders. They are the next part of the batch, and run as queries.
+//  3. The store counts all writes behind the first read or message. So it can send them back behind a logged read.
 //  4. A rider with a view never waits for its client. So no shortage of views ends a connection with the replies of writes.
+//
+// Package settle decides whether the reply of a rider counts, and whether it may run again.
 
 // errRiderLost invites no retry, because a library would repeat the writes too.
 var errRiderLost = resp.AppendError(nil, riderLost)
@@ -24,23 +26,34 @@ var errRiderLost = resp.AppendError(nil, riderLost)
 const riderLost = "ERR this read was not executed, but a later write of its pipeline may have been, " +
 	"so the state that it should show is gone: send the read again"
 
-// maxWideRiders bounds the riders of a batch that may need a view of all keys, which takes 256 KiB for each database.
-const maxWideRiders = 8
-
-// carries reports whether the batch is one of writes that takes a read or a publication. wide means that it counts toward maxWideRiders.
-func (b *batch) carries(req *command.Request, kind batchKind) (carried, wide bool) {
+// carries reports whether the batch is one of writes that takes a read or a publication.
+func (b *batch) carries(req *command.Request, kind batchKind) bool {
 	switch {
 	case b.kind != writes || b.session.Forwarded || b.member.Monitors.Any():
-		return false, false
+		return false
 	case kind == publications || kind == shardPublications: // a subscriber gets its own message between the replies
-		return !b.session.Subscribed() && (b.messages == 0 || b.messages == kind), false
+		return !b.session.Subscribed() && (b.messages == 0 || b.messages == kind)
 	case kind != reads && kind != staleReads:
-		return false, false
+		return false
 	case !b.ordered && b.session.Forwards() && b.member.Router.View().Sharded():
-		return false, false // nothing would stop the later writes if it missed its shard
+		return false // nothing would stop the later writes if it missed its shard
 	}
-	rides, narrow := req.MayRide()
-	return rides && (narrow || b.wideRiders < maxWideRiders), !narrow
+	rides, _ := req.MayRide()
+	return rides
+}
+
+// isLogged reports whether a request goes through the log, if a part of writes has it.
+func (req *request) isLogged() bool { return req.kind == writes || req.entry != nil }
+
+// isRider reports whether a request rides, if a part of writes has it.
+func (req *request) isRider() bool { return req.isRead() && req.entry == nil }
+
+// logEntry returns the place of a logged request's encoding.
+func (req *request) logEntry() *[]byte {
+	if req.kind == writes {
+		return &req.Encoded
+	}
+	return &req.entry
 }
 
 // isRead reports whether a request is a query, or a trial.
@@ -52,7 +65,7 @@ func (req *request) isMessage() bool {
 
 // nextPart returns the number of requests that the replica gets together. It runs on the event loop.
 func (b *batch) nextPart(r *replica.Replica) (n int) {
-	most := len(b.reqs)
+	most := len(b.reqs) - b.refused
 	if b.kind == writes {
 		most = b.limitCold(r, b.window.limit(most))
 	}
@@ -71,7 +84,7 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	places := b.member.places.offer()
 	for i := n; i < most; i++ {
 		req := &b.reqs[i]
-		if req.isRead() {
+		if req.isRider() {
 			places--
 		}
 		if places < 0 {
@@ -96,23 +109,20 @@ func (b *batch) submitWrites(r *replica.Replica, part []request) {
 		switch {
 		case req.isMessage():
 			req.outcome = replica.Deferred
-		case req.kind == writes:
+		case req.isLogged():
 			req.index, req.nextRider = i, firstRider
 			firstRider = i + 1
 			b.left++
 			if i == 0 {
 				r.Submit(req, req.Encoded)
 			} else {
-				r.SubmitNext(req, req.Encoded)
+				r.SubmitNext(req, *req.logEntry())
 			}
-		case req.guard != nil:
-			b.left++
-			r.SubmitNext(guardToken{b}, req.guard)
 		}
 	}
 }
 
-// NextRider takes the next read before a write. The replica calls it.
+// NextRider takes the next rider before a logged request. The replica calls it.
 func (req *request) NextRider() (t replica.Token, query []byte, allow *replica.Allowance) {
 	b := req.batch
 	if req.Behind > 0 {
@@ -144,70 +154,13 @@ func (req *request) Rode(reply []byte, long replica.LongRead) {
 	b.replyBytes += len(reply)
 }
 
-// passRidersOn gives the riders of a write that was refused before the log to the next write.
+// passRidersOn gives the riders of a request that was refused before the log to the next logged one.
 func (req *request) passRidersOn() {
 	later := req.batch.reqs[req.index+1 : req.batch.submitted]
 	for i := range later {
-		if later[i].kind == writes {
+		if later[i].isLogged() {
 			later[i].nextRider = req.nextRider
 			return
 		}
 	}
 }
-
-// A member forwards a read that has missed its shard, and the later writes must not overtake it. But the other members do not see
-// a rider, and would execute them. So where [batch.ordered] holds, each rider has a guard in the log: a command on its key that
-// the store always refuses. If that misses the shard, it stops the later writes as a write does.
-
-// guardToken is the token of a guard. Its reply adds nothing to those of its rider and of the later writes.
-type guardToken struct{ batch *batch }
-
-func (g guardToken) Finish(reply replica.Reply) { g.batch.finishOne(reply.Slot) }
-
-var guardName = []byte("DISKV.WATCH")
-
-// encodeGuard returns the guard of a rider that joins the batch.
-func (b *batch) encodeGuard(req *command.Request) []byte {
-	guard := kv.Command{Args: [][]byte{guardName, req.Key}, Follows: true, Counted: b.counted, Client: b.reqs[0].Command.Client}
-	return b.encode(&guard, guard.Size())
-}
-
-// reviewRiders gives an outcome to each rider of a finished part that has none, or whose reply does not count.
-func (b *batch) reviewRiders() {
-	if !b.mixed || b.kind != writes {
-		return
-	}
-	part, forwards := b.reqs[:b.submitted], b.session.Forwards()
-	repeats := false // an earlier request
-	for i := range part {
-		req := &part[i]
-		if repeats && req.isRead() {
-			b.endLongRead(req)
-			req.outcome, req.reply, req.recorded = 0, nil, false
-		}
-		repeats = repeats || req.kind == writes && (req.outcome == replica.Deferred || req.lacksCounts()) || forwards && wrongShard(req.reply)
-	}
-	var next *request // write
-	overtaken := false
-	for i := len(part) - 1; i >= 0; i-- {
-		switch req := &part[i]; {
-		case req.kind == writes:
-			next, overtaken = req, overtaken || req.mayHaveRun()
-		case req.isMessage():
-		case overtaken && (req.outcome == 0 || invitesRetry(req.reply) || forwards && wrongShard(req.reply)):
-			req.outcome, req.reply = replica.Done, errRiderLost
-		case req.outcome != 0:
-		case next.undone():
-			req.outcome, req.reply = next.outcome, next.reply
-		default:
-			req.outcome = replica.Deferred
-		}
-	}
-}
-
-// mayHaveRun reports whether a finished write may have had an effect.
-func (req *request) mayHaveRun() bool {
-	return !req.undone() && req.outcome != replica.Deferred && !req.refusedBeforeLog()
-}
-
-func (req *request) refusedBeforeLog() bool { return req.outcome == replica.Done && req.slot == 0 }

@@ -40,8 +40,8 @@ func (e *executor) executeInAllGroups(req *command.Request) {
 	}
 	e.conn.DelayPolling()
 	e.settle()
-	if e.replies.haltsForwarded(req) {
-		e.reject(req, e.replies.halt.refusal)
+	if refusal := e.replies.stop.refusalElsewhere(req); refusal != "" {
+		e.reject(req, refusal)
 		return
 	}
 	cluster := allkeys.Cluster{MaxReply: e.member.Pool.UnsentLimit(), Execute: e.forwardForClient}
@@ -93,7 +93,7 @@ const errFlushDuringMove = "ERR shards of this group are moving, and their keys 
 func (e *executor) executeBesideMoves(req *command.Request) {
 	e.conn.DelayPolling()
 	e.finishBatch() // the commands before it need not wait
-	if req.Spec.Name == "scan" && !req.Command.Session.IsValid() && !e.replies.haltsForwarded(req) {
+	if req.Spec.Name == "scan" && !req.Command.Session.IsValid() && e.replies.stop.refusalElsewhere(req) == "" {
 		e.scanBesideMoves(req)
 		return
 	}
@@ -120,8 +120,8 @@ func (e *executor) scanBesideMoves(req *command.Request) {
 
 // awaitMoves waits until such a request misses no shard, or returns its refusal.
 func (e *executor) awaitMoves(req *command.Request) (refusal string) {
-	if e.replies.halt.invitesRetry() {
-		return e.replies.halt.refusal
+	if invitation := e.replies.stop.Invitation(); invitation != "" {
+		return invitation
 	}
 	begun := time.Now()
 	defer e.noteStall(begun)

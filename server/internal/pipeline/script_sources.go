@@ -72,7 +72,7 @@ func onlyReadsScript(cmd *command.Command) bool { return cmd.Spec.RunsScript() &
 // namesUnshared reports whether a command names a script that some group may lack. Pollers call it, so it must not block.
 func (p *Pipeline) namesUnshared(cmd *command.Command) bool {
 	names := namedScripts(cmd)
-	if len(names) == 0 || !p.spansGroupsUnseen() || p.replies.halt.invitesRetry() || p.session.Tx.Failed {
+	if len(names) == 0 || !p.spansGroupsUnseen() || p.replies.stop.Invitation() != "" || p.session.Tx.Failed {
 		return false
 	}
 	return slices.ContainsFunc(names, func(name []byte) bool { return p.member.sources.Due(lowerSHA(name), onlyReadsScript(cmd)) })

@@ -21,7 +21,7 @@ func (p *Pipeline) announce(cmd *command.Command) {
 	p.executor.finishBatch() // its commands come first
 	d := p.member.Router.View().Locate(&req.Prepared)
 	redirected := d.Addr != "" && !p.executor.runsHere(req, d) && !p.session.Forwards() && !p.executor.readsStale(req, d)
-	if !redirected && !p.replies.halts(req) && !p.killed() {
+	if !redirected && p.replies.stop.refusal(req) == "" && !p.killed() {
 		p.log.trace(cmd)
 	}
 }

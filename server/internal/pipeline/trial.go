@@ -53,7 +53,7 @@ var evalSpec, _ = kv.Lookup([]byte("eval"))
 // tries reports whether a request that runs here gets its trial. Behind an unanswered write it shares the fsync of that one
 // instead, unless a disk is low.
 func (e *executor) tries(req *command.Request) bool {
-	if !req.Tentative || e.replies.refusing {
+	if !req.Tentative {
 		return false
 	}
 	b := &e.batch

@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"diskv/internal/release"
 	"diskv/replica"
 	"diskv/server/internal/conn"
 )
@@ -28,7 +27,7 @@ const (
 
 // replyWindow sizes the parts of one client's batches of writes, from the replies of the previous part.
 type replyWindow struct {
-	open     bool  // the present part has counted writes or riders, and has no outcome yet
+	open     bool  // the present part has counted requests, and has no outcome yet
 	reserved int64 // its share of [unsentReplies.reserved]
 	bytes    int   // of all replies of the previous part
 	largest  int   // the largest reply to one of its writes
@@ -59,20 +58,19 @@ func (m *Member) takenByWrites() int64 { return m.Pool.Owed() + m.unsent.reserve
 
 // awaitsMemory reports whether the next part must wait until other clients have read the replies of their writes.
 func (b *batch) awaitsMemory() bool {
-	mayGrow := b.kind == writes && (b.counted || b.mixed) && b.window.large
+	mayGrow := b.kind == writes && b.counted && b.window.large
 	return mayGrow && b.member.takenByWrites()-b.member.unsent.writtenOff >= conn.MostOf(b.member.unsent.limit())
 }
 
-// openWindow reserves memory for the replies of a part of writes, and stamps the bound on its first counted write.
-// It runs on the event loop.
-func (b *batch) openWindow(part []request, level release.Level) {
+// openWindow reserves memory for the replies of a part of writes, and stamps the bound on its first counted request.
+// The riders have their places. It runs on the event loop.
+func (b *batch) openWindow(part []request) {
 	w := &b.window
-	var opener *request
-	if b.counted {
-		opener = firstCounted(part)
+	if !b.counted {
+		return
 	}
-	hasRiders := b.mixed && len(part) > 1 && level >= release.CountedReplies
-	if opener == nil && !hasRiders {
+	opener := firstCounted(part)
+	if opener == nil {
 		return
 	}
 	w.open = true
@@ -81,21 +79,20 @@ func (b *batch) openWindow(part []request, level release.Level) {
 	}
 	w.largest = 0
 	var bound int64
-	if len(part) > 1 { // a single write needs none
-		bound = b.reserveBound(opener != nil && hasRiders)
+	if len(part) > 1 || opener.OnlyReads() { // a single write needs none
+		bound = b.reserveBound(b.places > 0)
 		b.allow.Bytes = int(bound)
 	}
 	b.member.unsent.reserved += w.reserved
-	if opener != nil && (bound > 0 || opener.Command.Counted) {
-		cmd := &opener.Command
+	if cmd := &opener.Command; bound > 0 || cmd.Counted {
 		cmd.OpensCount = true
 		cmd.Counted = false
 		cmd.ReplyBound = uint32(bound)
-		opener.Encoded = b.encode(cmd, cmd.Size())
+		*opener.logEntry() = b.encode(cmd, cmd.Size())
 	}
 }
 
-// firstCounted returns the first write of a part whose reply the store counts, or nil.
+// firstCounted returns the first request of a part whose reply the store counts, or nil.
 func firstCounted(part []request) *request {
 	for i := range part {
 		if cmd := &part[i].Command; cmd.OpensCount || cmd.Counted {
@@ -139,7 +136,7 @@ func (b *batch) closeWindow() {
 	w.large = b.replyBytes >= leastBound
 	w.requests = min(2*w.requests, maxBatch)
 	for i := 1; i < b.submitted; i++ {
-		if req := &b.reqs[i]; req.kind == writes && req.outcome == replica.Deferred { // the first that was sent back
+		if req := &b.reqs[i]; req.isLogged() && req.outcome == replica.Deferred { // the first that was sent back
 			w.requests = 2 * i
 			return
 		}

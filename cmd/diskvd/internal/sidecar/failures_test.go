@@ -92,7 +92,7 @@ func TestAReadKeepsItsPlaceBetweenWrites(t *testing.T) {
 		want := admin.do("LRANGE long 0 -1")
 		require.Equal(r.t, ":1\r\n"+want+":2\r\n", a.do("INCR n; LRANGE long 0 -1; INCR n"))
 		r.loseReplies(a, "INCR n; LRANGE long 0 -1; INCR n", nothing)
-		require.Regexp(r.t, "^:3\r\n-REPLYNOTKEPT .*64 KiB for a read.*\r\n:4\r\n$", a.read(3))
+		require.Equal(r.t, ":3\r\n"+want+":4\r\n", a.read(3))
 	})
 }
 

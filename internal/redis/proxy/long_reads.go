@@ -1,0 +1,75 @@
+package proxy
+
+import (
+	"bytes"
+
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+)
+
+// A read between two writes has a number, and so runs in the log. If it takes long there, the store sends it back with
+// [relay.LongRead], and the member refuses the rest of the round. The read then begins the next round, where it is a query,
+// and the later writes wait for its reply.
+//
+// The link stays, unless the rest of the round may have changed the state of the connection. A new link settles that case like a failure.
+
+// resumption is the state of a link after a long read.
+type resumption struct {
+	skipped int  // commands of the round that have had their refusal; 0: the round goes on
+	due     bool // the member refuses all commands until one resumes
+	// most bounds the commands of the next round; 0: no bound. Otherwise each long read would send the whole rest of its pipeline again.
+	most int
+}
+
+// leastRound is the bound on a round behind a long read.
+const leastRound = 8
+
+var replyLongRead = resp.AppendError(nil, relay.LongRead)
+
+// limit returns the most commands of the next round.
+func (r *resumption) limit() int {
+	if r.most == 0 {
+		return maxRound
+	}
+	return r.most
+}
+
+// widen follows a round with numbers.
+func (r *resumption) widen() { r.most = min(2*r.most, maxRound) }
+
+// mayResume reports whether the member can refuse the rest of the round without a trace.
+func (c *Conn) mayResume() bool {
+	inTransaction := false
+	for i, cmd := range c.queue[:c.sent] {
+		switch {
+		case cmd.answer != nil || cmd.outcome != open || i == 0 && cmd.verb != ofStore:
+			return false
+		case cmd.verb == multi:
+			inTransaction = true
+		case cmd.verb == exec:
+			inTransaction = false
+		case cmd.verb != ofStore && cmd.verb != publish && cmd.verb != harmless:
+			return false
+		}
+	}
+	return !inTransaction
+}
+
+// skip takes the reply to a long read, or to a later command of its round. The last one lets the next round begin.
+func (c *Conn) skip(reply []byte) {
+	r := &c.link.resumption
+	if cmd := c.queue[r.skipped]; cmd.session != nil && !bytes.Equal(reply, replyLongRead) {
+		c.breakLink("the member has not refused a command behind a long read: " + string(reply[:min(len(reply), 80)]))
+		return
+	}
+	r.skipped++
+	if r.skipped < c.sent {
+		return
+	}
+	answered := len(c.roles) - c.sent
+	*r = resumption{due: true, most: min(max(2*answered, leastRound), maxRound)}
+	for _, cmd := range c.queue[:c.sent] {
+		c.release(cmd)
+	}
+	c.sent = 0
+}

@@ -1,0 +1,108 @@
+package proxy_test
+
+import (
+	"strings"
+	"testing"
+
+	"diskv/internal/redis/relay"
+)
+
+const (
+	longRead = "-" + relay.LongRead
+	unread   = "-ERR this command was not executed, because an earlier read of its pipeline has failed[^:]*: send both again"
+)
+
+// seeded returns a connection that has sent a pipeline with a write at its head.
+func seeded(t *testing.T, pipeline string) talk {
+	t.Helper()
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say(strings.Split(pipeline, ", ")...)
+	c.greet()
+	c.seed("1")
+	return c
+}
+
+func TestALongReadBeginsTheNextRoundOnTheSameLink(t *testing.T) {
+	c := seeded(t, "INCR a, GET k, PUBLISH c m, MULTI, INCR k, EXEC")
+	c.answer("DISKV.OP ~1~1 1 INCR a; DISKV.OP ~1~2 1 GET k; PUBLISH c m; MULTI; INCR k; DISKV.OP.FRESH ~1~3 1 EXEC",
+		":1", longRead, longRead, "+OK", "+QUEUED", longRead)
+	c.answer("DISKV.RESUME GET k; PUBLISH c m; MULTI; INCR k", "$1\r\nv", ":2", "+OK", "+QUEUED")
+	c.answer("DISKV.OP.FRESH ~1~. 2 EXEC", "*1\r\n:3")
+	c.hears(`:1 \$1 v :2 \+OK \+QUEUED \*1 :3`)
+}
+
+func TestARoundBehindALongReadIsShort(t *testing.T) {
+	c := seeded(t, "INCR a"+strings.Repeat(", GET k, INCR k", 20))
+	c.answer("(DISKV.OP[^;]*;? ?){41}", ":1", strings.Repeat(longRead+"\r\n", 40))
+	c.answer("DISKV.RESUME GET k", "$1\r\nv")
+	c.answer("(DISKV.OP[^;]*; ){7}GET k")
+}
+
+func TestALongReadBeforeASettingNeedsANewLink(t *testing.T) {
+	c := seeded(t, "INCR a, GET k, INCR k, PUBLISH c m, SELECT 1")
+	c.answer(".*; SELECT 1", ":1", longRead)
+	c.greet()
+	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", ":0", ":0")
+	c.answer("GET k", "$1\r\nv")
+	c.answer("DISKV.OP.FRESH ~1~. 2 INCR k; PUBLISH c m; SELECT 1", ":2", ":5", "+OK")
+	c.hears(`:1 \$1 v :2 :5 \+OK`)
+}
+
+func TestAWriteThatRunsBehindALongReadIsSettled(t *testing.T) {
+	c := seeded(t, "INCR a, GET k, INCR b")
+	c.answer(".*INCR b", ":1", longRead, "-UNKNOWNRESULT open")
+	c.greet()
+	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE")
+}
+
+func TestNoLaterRoundChangesTheKeyOfAFailedRead(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("GET k", "MULTI", "INCR k", "EXEC", "INCR k", "INCR other", "INCR k", "BLPOP k 0", "EVAL s 0", "MULTI", "INCR other", "EXEC")
+	c.greet()
+	c.answer("GET k; MULTI; INCR k", "-IOERR damaged", "+OK", "+QUEUED")
+	c.answer("DISKV.ABORT; EXEC", "-ERR unknown command", "-EXECABORT previous errors")
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR other", ":1")
+	c.answer("MULTI; INCR other", "+OK", "+QUEUED")
+	c.answer("DISKV.OP.FRESH ~1~1 2 EXEC", "*1\r\n:2")
+	c.hears(`-IOERR damaged \+OK \+QUEUED ` + unread + " " + unread + " :1( " + unread + `){3} \+OK \+QUEUED \*1 :2`)
+
+	c.say("INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 3 INCR k")
+}
+
+func TestTheRuleCoversAPipelineThatIsStillArriving(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.Receive([]byte("GET k\r\nINC"))
+	c.greet()
+	c.answer("GET k", "-OOM too large")
+	c.say("R k")
+	c.hears("-OOM too large " + unread)
+
+	c.say("GET k", "INCR k")
+	c.answer("GET k", "-WRONGTYPE as in Redis")
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+}
+
+func TestAReadThatAFailoverHasLostStopsTheWritesThatRunAgain(t *testing.T) {
+	c := seeded(t, "INCR a, GET k, INCR b, INCR k")
+	c.answer(".*INCR k", ":1")
+	c.cut()
+	c.greet()
+	c.answer("(DISKV.OP ~1~. 1 DISKV.REVOKE;? ?){3}", ":0", "$4\r\n:1\r\n\r\n", "-REPLYNOTKEPT gone")
+	c.answer("")
+	c.hears(":1 -REPLYNOTKEPT .* :1 " + unread)
+}
+
+func TestTheHeldReplyOfAReadIsAcknowledged(t *testing.T) {
+	c := seeded(t, "INCR a, GET k, INCR k")
+	c.answer(".*INCR k", ":1", "$5000\r\n"+strings.Repeat("v", 5000), ":2")
+	receipts, due := c.s.TakeReceipts()
+	if !due || c.s.show(receipts.Args) != "DISKV.RELAY ACK ~1~2:1" {
+		t.Fatalf("the proxy sends %q", receipts.Args)
+	}
+}

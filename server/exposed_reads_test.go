@@ -1,0 +1,100 @@
+package server_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/settle"
+	"diskv/internal/release"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+const keptUnread = "-" + settle.ErrUnread
+
+func TestAnArchiveGetsEachDocumentThatItDeletes(t *testing.T) {
+	t.Parallel()
+	for _, level := range []release.Level{release.Fifth, release.Sixth, release.Current} {
+		bubble.Run(t, level.String(), func(t *testing.T) {
+			const documents, size = 44, 2_000_000 // their views exceed the memory of the readers
+			g := startGroup(t, 1, inproc.Supporting(level), func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
+			other, lines := g.dial(0), ""
+			for i := range documents {
+				other.do(fmt.Sprintf("SETRANGE %d %d x", i, size-1))
+				lines += fmt.Sprintf("GET %d\r\nDEL %d\r\n", i, i)
+			}
+			replies := sendAllFirst(t, g, lines)
+			time.Sleep(3 * time.Second) // virtual: the job does not read yet
+			for range documents {
+				require.Len(t, nextReply(t, replies).Str, size)
+				require.EqualValues(t, 1, nextReply(t, replies).Int)
+			}
+		})
+	}
+}
+
+func TestALongReadNeedsNoSpoolIfItsKeyIsDeletedNext(t *testing.T) {
+	t.Parallel()
+	for _, write := range []string{"DEL huge", "MULTI\r\nUNLINK huge\r\nEXEC", "EVAL return(redis.call(unpack(ARGV))) 0 DEL huge", "FLUSHDB", "RENAME n huge"} {
+		bubble.Run(t, write[:4], func(t *testing.T) {
+			g, c := startSmall(t)
+			c.do("SETRANGE huge 3999999 x")
+			replies := sendAllFirst(t, g, "INCR n\r\nGET huge\r\nINCR n\r\n"+write+"\r\n")
+			time.Sleep(time.Second)
+			require.EqualValues(t, 1, nextReply(t, replies).Int)
+			require.Len(t, nextReply(t, replies).Str, 4_000_000)
+			require.EqualValues(t, 2, nextReply(t, replies).Int)
+			require.Eventually(t, func() bool { return c.do("STRLEN huge") != "4000000" }, patience, time.Millisecond)
+		})
+	}
+}
+
+func TestALongReadBeforeADeletionHasNoTimeLimit(t *testing.T) {
+	t.Parallel()
+	for _, level := range []release.Level{release.Sixth, release.Current} {
+		bubble.Run(t, level.String(), func(t *testing.T) {
+			c := startGroup(t, 1, inproc.Supporting(level)).dial(0)
+			c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end", "0")
+			require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100ms"))
+			read := "ZINTERCARD 60" + strings.Repeat(" visitors", 60)
+			require.Contains(t, c.do("EVAL return(redis.call(unpack(ARGV))) 0 "+read), "exceeds command-time-limit")
+			require.Equal(t, []string{"1", "30000", "2", "1"}, c.pipeline("INCR n", read, "INCR n", "DEL visitors"))
+		})
+	}
+}
+
+func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
+	t.Parallel()
+	for _, level := range []release.Level{release.Sixth, release.Current} {
+		bubble.Run(t, level.String(), func(t *testing.T) {
+			g := startGroup(t, 1, inproc.Spilling, inproc.Supporting(level))
+			g.FillCold()
+			g.RotValue(0, "k1")
+			g.stop(0)
+			g.start(0) // with an empty cache
+			g.awaitReady()
+			c := g.dial(0)
+			for _, lines := range [][]string{
+				{"GET k1", "DEL k1", "INCR n"},
+				{"INCR n", "GET k1", "INCR n", "SET k1 new", "INCR n"},
+				{"INCR n", "MGET k2 k1", "BLPOP k1 0", "INCR n"},
+				{"INCR n", "GET k1", "INCR n", "CLIENT GETNAME", "FLUSHALL", "INCR n"},
+				{"INCR n", "GET k1", "MULTI", "DEL k1", "EXEC", "INCR n"},
+			} {
+				replies := c.pipeline(lines...)
+				read := slices.IndexFunc(lines, func(line string) bool { return strings.Contains(line, "GET k") })
+				require.Contains(t, replies[read], "-IOERR", lines)
+				require.Equal(t, keptUnread, replies[len(lines)-2], lines)
+				require.Regexp(t, `^\d+$`, replies[len(lines)-1], "a write to another key runs")
+				require.Equal(t, "1", c.do("EXISTS k1"))
+			}
+			require.Equal(t, "1", c.do("DEL k1"), "the next pipeline may delete it")
+		})
+	}
+}
