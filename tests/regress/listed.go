@@ -4,28 +4,6 @@ package main
 // Where a limit is known to be too low, a smaller program that passes keeps it from falling further.
 // An accepted entry is a cost that safety needs. It goes when the releases have that cost too.
 var listed = []entry{
-	// Reads in a pipeline.
-	{
-		status: known, program: "archive-documents", on: node,
-		aspects: []aspect{failure}, text: `^GET got the error ERR this read was not executed`,
-		reason: "A large read between two writes keeps a view of the keys. The member drops views, and the DEL behind the read still runs.",
-	},
-	{
-		status: known, program: "stream-progress-reader", on: node,
-		aspects: []aspect{failure}, text: `^XREAD got the wrong reply nil$`,
-		reason: "A blocked XREAD is tried only after the whole slot, in which the producer's pipeline has deleted the stream.",
-	},
-	{
-		status: known, program: "queue-script-wakes-worker", on: node,
-		aspects: []aspect{failure}, text: `^(LLEN|DEL) got the wrong reply 1$`,
-		reason: "The leader does not foresee the push of a script, so the rest of the producer's pipeline overtakes the blocked worker.",
-	},
-	{
-		status: known, program: "audience-between-writes", on: proxy,
-		aspects: []aspect{failure}, text: `^ZUNION got the error .*command-time-limit`,
-		reason: "The proxy puts each read between two writes into the log, where the time limit of writes applies.",
-	},
-
 	// Limits on memory.
 	{
 		status: known, program: "transactions-of-5-mb", on: fullNode,

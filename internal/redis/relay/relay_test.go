@@ -44,6 +44,7 @@ func TestAMalformedPrefixStays(t *testing.T) {
 
 func FuzzCut(f *testing.F) {
 	f.Add([]byte("DISKV.WAIT 5 1 DISKV.OP s 7 GET k"))
+	f.Add([]byte("DISKV.RESUME GET k"))
 	f.Fuzz(func(t *testing.T, line []byte) {
 		args := bytes.Split(line, []byte(" "))
 		_, rest := relay.Cut(args)
