@@ -22,6 +22,7 @@ func TestAPrefixHasItsWords(t *testing.T) {
 	for want, prefix := range map[string]relay.Prefix{
 		"BRPOP jobs 0":                                {},
 		"DISKV.OP s 7 BRPOP jobs 0":                   {Session: []byte("s"), Seq: 7},
+		"DISKV.RESUME BRPOP jobs 0":                   {Resumes: true},
 		"DISKV.OP.FRESH s 7 BRPOP jobs 0":             {Session: []byte("s"), Seq: 7, Fresh: true},
 		"DISKV.WAIT 500 0 BRPOP jobs 0":               {Millis: 500},
 		"DISKV.WAIT 500 42 DISKV.OP s 7 BRPOP jobs 0": {Millis: 500, Ticket: 42, Session: []byte("s"), Seq: 7},
