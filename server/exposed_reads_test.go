@@ -62,7 +62,7 @@ func TestALongReadBeforeADeletionHasNoTimeLimit(t *testing.T) {
 			c := startGroup(t, 1, inproc.Supporting(level)).dial(0)
 			c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end", "0")
 			require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100ms"))
-			read := "ZINTERCARD 60" + strings.Repeat(" visitors", 60)
+			read := "ZINTERCARD 200" + strings.Repeat(" visitors", 200)
 			require.Contains(t, c.do("EVAL return(redis.call(unpack(ARGV))) 0 "+read), "exceeds command-time-limit")
 			require.Equal(t, []string{"1", "30000", "2", "1"}, c.pipeline("INCR n", read, "INCR n", "DEL visitors"))
 		})
