@@ -101,7 +101,7 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 	if !ok || p.Command.Purpose == kv.ForRefund {
 		return nil, nil
 	}
-	if !p.Write && !p.Command.Session.IsValid() { // a read that its pipeline has logged
+	if isLoggedRead(&p) {
 		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
@@ -115,6 +115,13 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 		return nil, nil
 	}
 	return p.Command.Append(nil), nil
+}
+
+// isLoggedRead reports whether a command is a read that a pipeline has in the log. Its refusal would come too late for the
+// deletion behind it. The read of a session gets its count only after its own member has screened it.
+func isLoggedRead(p *kv.Prepared) bool {
+	cmd := &p.Command
+	return !p.Write && (!cmd.Session.IsValid() || cmd.OpensCount || cmd.Counted)
 }
 
 // refuseForDisk returns the error for a write that must stay out of the log, or "".

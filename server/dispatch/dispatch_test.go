@@ -62,3 +62,22 @@ func TestLeaderLeavesALoggedReadAsItIs(t *testing.T) {
 	require.Nil(t, replacement)
 	require.Nil(t, refusal)
 }
+
+func TestLeaderLeavesTheCountedReadOfAProxyAsItIs(t *testing.T) {
+	d := New(1 << 20)
+	d.FewReplicas = true
+	d.NoRoom = "OOM the disk is low"
+	read, _ := kv.Prepare(bytes.Fields([]byte("GET k")))
+	cmd := &read.Command
+	cmd.Session, cmd.Seq = kv.NewSessionID(1, 1), 1
+	cmd.Owner = kv.OwnedByProxy
+	screened, _ := d.Screen(cmd.Append(nil))
+	require.NotNil(t, screened, "its own member screens it before it is counted")
+
+	for _, opens := range []bool{true, false} {
+		cmd.OpensCount, cmd.Counted = opens, !opens
+		replacement, refusal := d.Screen(cmd.Append(nil))
+		require.Nil(t, replacement)
+		require.Nil(t, refusal)
+	}
+}
