@@ -106,3 +106,13 @@ func TestTheHeldReplyOfAReadIsAcknowledged(t *testing.T) {
 		t.Fatalf("the proxy sends %q", receipts.Args)
 	}
 }
+
+func TestAWriteThatMayHaveRunBehindAFailedReadIsNotCalledUnexecuted(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR a", "GET k", "INCR k")
+	c.answer("DISKV.RELAY p-.*", "-ERR unknown command 'DISKV.RELAY'") // an old member, so the writes get no numbers
+	c.answer("INCR a; GET k; INCR k", ":1", "-OOM too large")
+	c.cut()
+	c.hears(":1 -OOM too large -UNKNOWNRESULT .*")
+}

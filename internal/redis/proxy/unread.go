@@ -63,9 +63,9 @@ func (u *unread) dequeue() {
 }
 
 // changesUnread reports whether a new command at a place in the queue may change a key that its pipeline has failed to read.
-// That is known of an EXEC only when all earlier commands have their replies.
+// That is known of an EXEC only when all earlier commands have their replies. A command that may have run is not new.
 func (c *Conn) changesUnread(place int) bool {
-	if place >= c.unread.covered || c.queue[place].session != nil {
+	if place >= c.unread.covered || c.queue[place].session != nil || c.queue[place].risky {
 		return false
 	}
 	changes := func(cmd *command) bool {
