@@ -55,6 +55,9 @@ func (w *group) ambushClients(n int, more func() bool) {
 		switch {
 		case s.leader.rep.Level() < release.Second:
 			s.levelRisesUnderLoad()
+		case w.archive != nil && len(s.nodes) > 2 && w.archive.dice.chance(0.5):
+			s.snapshotCoversArchivists()
+			n++ // it takes no turn from the others
 		case d.chance(0.2):
 			s.ambushRound()
 			n++ // it takes no turn from those on clients

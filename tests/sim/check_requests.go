@@ -230,7 +230,7 @@ func (c *checker) written(q *request, reply []byte) {
 	case c.droppedAll(q, reply):
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
-	case sentBack(reply) && op.counted:
+	case sentBack(reply) && (op.counted || op.loggedRead):
 	case isError(reply) && !outOfMemory(reply) && !refusedForRoom(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:

@@ -33,7 +33,8 @@
 //
 // Clients connect to every member. In a group that owns every shard, plain clients send
 // pipelines without sessions (plain.go), whose writes carry reads (riders.go), and workers wait for jobs (workers.go). A light run
-// is short, and consists of ambushes on these clients (ambush_clients.go).
+// is short, and consists of ambushes on these clients (ambush_clients.go). In some light runs, archivists read and delete
+// large values in one pipeline, at a member or behind the proxy, and must lose none (archives.go).
 //
 // In some runs a steward changes the members meanwhile (steward.go). Messages travel by address,
 // and former members keep running (hosts.go).

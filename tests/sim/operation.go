@@ -67,6 +67,7 @@ type operation struct {
 
 	opensCount, counted bool   // see group.markCount
 	replyBound          uint32 // of the count that it opens
+	loggedRead          bool   // it only reads, but goes through the log like a write
 
 	clientTag clienttag.Tag // see pipeline.nameClient
 
@@ -211,6 +212,7 @@ const (
 	keyCache  = 'e' // like keyVolatile, with large values that leave by eviction
 	keyQueue  = 'q' // push, blocking pop, list; see workers.go
 	keyFiller = 'f' // commands that nobody reads
+	keyRecord = 'a' // stored, read and deleted; see archives.go
 )
 
 // maxPerKey is the maximum number of operations on a key. Then a new key replaces it,

@@ -130,7 +130,7 @@ func (n *node) markPieces() {
 
 // awaitNoPieces requires that a group which has recovered drops the pieces of dead senders.
 func (w *group) awaitNoPieces() {
-	keeps := func(n *node) bool { return n.machine().store.Origins().Unfinished() > 0 }
+	keeps := func(n *node) bool { return !n.runs() || n.machine().store.Origins().Unfinished() > 0 }
 	if !w.runUntil(3*maxFinal, func() bool { return !slices.ContainsFunc(w.nodes, keeps) }) {
 		w.fail("%v after the group has settled, it still keeps pieces: %s", 3*maxFinal, w.world.state())
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -299,6 +300,16 @@ func (w *group) mustServe(n *node, next func() *operation) *operation {
 			w.fail("%v after the group has settled, member %d does not serve %v: %s", maxFinal, n.id, op, w.world.state())
 		}
 	}
+}
+
+// mustRead returns the reply to a read that the history does not model, from a member of a group that has recovered.
+func (w *group) mustRead(n *node, words ...string) resp.Value {
+	op := w.mustServe(n, func() *operation {
+		op := w.literal(keyQueue, words...)
+		op.verb = verbGet
+		return op
+	})
+	return must(parseReply([]byte(op.reply)))
 }
 
 // soon returns a time in which a few messages and syncs pass.

@@ -67,6 +67,9 @@ func (w *group) startProxy() {
 	if s.dice.chance(0.5) {
 		s.runPoller()
 	}
+	if w.archive != nil {
+		s.runArchivist(&archivist{archive: w.archive, transacts: true})
+	}
 }
 
 func (s *sidecar) every(interval time.Duration, do func()) {
@@ -266,13 +269,6 @@ func (w *group) finishProxy() {
 	}
 	w.sleep(maxLate + lateRounds*w.load.timeout)
 	if reader := w.anyMember(); reader.rep.Numbers() {
-		s.checkKeys(func(words ...string) resp.Value {
-			op := w.mustServe(reader, func() *operation {
-				op := w.literal(keyQueue, words...)
-				op.verb = verbGet
-				return op
-			})
-			return must(parseReply([]byte(op.reply)))
-		})
+		s.checkKeys(func(words ...string) resp.Value { return w.mustRead(reader, words...) })
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/settle"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
@@ -17,6 +18,7 @@ import (
 //   - A command that gets an error has no effect, now or later, unless the error is UNKNOWNRESULT.
 //   - A connection ends only after the proxy has given up its commands.
 //   - Each job that was pushed reaches one worker once, or is in the queue at the end. Workers leave at any time.
+//   - An archivist loses no record (archives.go).
 
 // proxiedQueue is the list of their jobs.
 const proxiedQueue = "p-jobs"
@@ -28,13 +30,15 @@ type application struct {
 	number uint64 // of its link
 	link   *link
 
-	worker bool
-	poller bool
-	checks []func(resp.Value) // for the next replies
-	next   func()             // follows the last of them
-	failed bool               // it has got an error of the proxy
-	left   bool
-	closed bool
+	worker    bool
+	poller    bool
+	visitor   bool               // it has no successor
+	archivist *archivist         // nil: it is none
+	checks    []func(resp.Value) // for the next replies
+	next      func()             // follows the last of them
+	failed    bool               // it has got an error of the proxy
+	left      bool
+	closed    bool
 }
 
 // counter is the key of one writer. Its value may exceed known by unknown.
@@ -78,6 +82,13 @@ func (a *application) add(pipeline []byte, line string, check func(resp.Value)) 
 	return resp.AppendCommand(pipeline, words(strings.Fields(line)...)...)
 }
 
+func (a *application) addAll(pipeline []byte, commands []exchange) []byte {
+	for _, c := range commands {
+		pipeline = a.add(pipeline, strings.Join(c.words, " "), c.check)
+	}
+	return pipeline
+}
+
 func (a *application) send(pipeline []byte, next func()) {
 	a.next = next
 	a.s.w.printf("an application sends %q", pipeline)
@@ -90,7 +101,7 @@ func (a *application) receive(reply resp.Value) {
 	if len(a.checks) == 0 {
 		w.fail("the proxy sends %v without a command", reply)
 	}
-	if verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept && !a.s.reclaimed {
+	if isNotKept(reply) && !a.s.reclaimed {
 		w.fail("the group has dropped a reply that the proxy had not acknowledged")
 	}
 	if text := string(reply.Str); reply.Err() != nil && strings.Contains(text, "but a later write") {
@@ -98,6 +109,9 @@ func (a *application) receive(reply resp.Value) {
 	} else if reply.Err() != nil && (strings.Contains(text, "was not executed: ") || strings.Contains(text, "may have been executed: ")) {
 		w.mark("proxy: commands given up")
 		a.failed = true
+	}
+	if string(reply.Str) == settle.ErrUnread {
+		w.mark("proxy: write refused behind a failed read")
 	}
 	check := a.checks[0]
 	a.checks = a.checks[1:]
@@ -121,7 +135,9 @@ func (a *application) end() {
 	}
 	s.w.after(s.dice.around(s.w.load.think), func() {
 		switch {
-		case s.w.calm:
+		case s.w.calm || a.visitor:
+		case a.archivist != nil:
+			s.runArchivist(a.archivist)
 		case a.poller:
 			s.runPoller()
 		case a.worker:
@@ -133,6 +149,8 @@ func (a *application) end() {
 }
 
 func isUnknown(reply resp.Value) bool { return verdict.CodeOf(reply.Err()) == verdict.UnknownResult }
+
+func isNotKept(reply resp.Value) bool { return verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept }
 
 func ignore(resp.Value) {}
 
@@ -183,7 +201,7 @@ func (s *sidecar) paddedIncrement(key string) string {
 
 // checkCounter checks the reply to a command that adds something to a counter.
 func (s *sidecar) checkCounter(n *counter, by int64, reply resp.Value) {
-	if isUnknown(reply) || verdict.CodeOf(reply.Err()) == verdict.ReplyNotKept {
+	if mayHaveRun(reply) {
 		n.unknown += by
 	}
 	if reply.Err() != nil {
@@ -228,6 +246,23 @@ func (s *sidecar) runPoller() {
 		}), next)
 	}
 	a.send(a.add(nil, "HELLO 3", ignore), next)
+}
+
+// runArchivist sends the pipelines of an archivist.
+func (s *sidecar) runArchivist(archivist *archivist) {
+	a := s.connect()
+	a.archivist = archivist
+	var next func()
+	next = func() { a.send(a.addAll(nil, archivist.draw()), next) }
+	a.send(a.add(nil, "HELLO 3", ignore), next)
+}
+
+// visit sends one pipeline on a new connection.
+func (s *sidecar) visit(commands []exchange) *application {
+	a := s.connect()
+	a.visitor = true
+	a.send(a.addAll(a.add(nil, "HELLO 3", ignore), commands), a.leave)
+	return a
 }
 
 func (s *sidecar) deliver(name resp.Value) {

@@ -2,19 +2,19 @@ package sim
 
 import (
 	"bytes"
-	"math"
 	"slices"
 	"time"
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/settle"
 	"diskv/kv"
 	"diskv/replica"
 )
 
-// The simulation has no pipeline, so a relay does here what the protocol asks of a member. It has one batch at a time, and ends after
-// a reply that interrupts it. Any of its messages may meet a cut. The member notices that late, and meanwhile executes what it has
-// got, and goes on waiting for jobs.
+// The simulation has no pipeline, so a relay does here what the protocol asks of a member. It has one batch at a time. Package settle
+// decides which commands it repeats or refuses, and when it ends. Any of its messages may meet a cut. The member notices that late, and
+// meanwhile executes what it has got, and goes on waiting for jobs.
 
 // lateRounds is the longest time until then, in timeouts of a client.
 const lateRounds = 3
@@ -34,20 +34,33 @@ type link struct {
 	ended   bool // the member executes nothing more
 	arrival time.Duration
 
-	inbox  [][][]byte
-	batch  []*relayed
-	queued [][][]byte // nil: no transaction
-	wait   *replica.Wait
+	received int        // commands
+	inbox    []*relayed // those for later batches
+	batch    []*relayed
+	tx       *transaction // nil: none is open
+	wait     *replica.Wait
+	stop     settle.Stop
 }
 
-// relayed is a command of the present batch, and its token.
+var proxyCaller = settle.Caller{Kind: settle.Proxy, Forwards: true}
+
+// transaction has the commands after MULTI.
+type transaction struct {
+	queued  [][][]byte
+	aborted bool
+}
+
+// relayed is a command of a relay, and its token.
 type relayed struct {
+	kv.Prepared
 	link    *link
 	prefix  relay.Prefix
-	args    [][]byte
-	encoded []byte // nil: the member answers itself
-	reply   []byte
+	own     []byte        // the reply, if the command needs no replica
+	machine *machine      // of the member, at the beginning of its batch
+	result  replica.Reply // in that batch; zero: none yet
 }
+
+func (c *relayed) encode() []byte { return c.Command.Append(nil) }
 
 func (c *relayed) receipt() string {
 	return string(relay.AppendReceipt(nil, c.prefix.Session, c.prefix.Seq))
@@ -110,7 +123,8 @@ func (l *link) send(requests []byte) {
 				if err != nil {
 					break
 				}
-				l.inbox = append(l.inbox, args)
+				l.received++
+				l.inbox = append(l.inbox, l.prepare(r, args))
 			}
 			l.serve(r)
 		})
@@ -140,95 +154,125 @@ func (l *link) answer(replies []byte) {
 
 // serve begins the next batch: writes with the commands that need no replica, or one other command.
 func (l *link) serve(r *replica.Replica) {
-	if l.ended || len(l.batch) > 0 || len(l.inbox) == 0 {
+	if l.ended || len(l.batch) > 0 {
 		return
 	}
 	submit, counted := r.Submit, false
 	for len(l.inbox) > 0 {
-		c, p := l.prepare(r, l.inbox[0])
-		alone := c.encoded != nil && (!p.Write || p.Blocks() || r.Splits(len(c.encoded)) || !r.Serves() || !r.Numbers())
+		c := l.inbox[0]
+		alone := c.runsAlone(r)
 		if alone && len(l.batch) > 0 {
 			break
 		}
-		if bytes.Equal(c.args[0], []byte("DISKV.EXEC")) {
-			l.queued = nil
-		}
 		l.inbox = l.inbox[1:]
 		l.batch = append(l.batch, c)
-		switch {
-		case c.encoded == nil:
-		case !r.Serves() || !r.Numbers():
-			c.reply = []byte("-CLUSTERDOWN this member does not serve\r\n")
-		case p.Grows && l.s.dice.chance(0.08):
-			c.reply = []byte("-" + noRoom + "\r\n")
-		case c.prefix.Seq == 0 && relay.IsPlainPop(c.args[0]):
-			c.reply = []byte("-ERR below level 0.6 a failure could lose this job\r\n")
-		case p.Blocks():
-			l.await(r, c)
-		case p.Write:
-			if c.prefix.Seq != 0 && !alone {
-				p.Command.OpensCount, p.Command.Counted = !counted, counted
-				p.Command.ReplyBound = math.MaxUint32
-				c.encoded, counted = p.Command.Append(nil), true
-			}
-			submit(c, c.encoded)
+		if c.prefix.Resumes {
+			l.s.w.mark("proxy: link resumed after a long read")
+			l.stop.Resume()
+		}
+		c.result = replica.Reply{}
+		c.machine = l.at.machine()
+		switch reply := c.replyOfMember(r); {
+		case reply != nil:
+			c.result = replica.Reply{Outcome: replica.Done, Data: reply}
+		case c.Blocks():
+			l.wait = r.Await(c, c.encode(), c.prefix.Ticket) // its worker has no timeout, and leaves instead
+		case c.Write:
+			counts := c.prefix.Seq != 0 && (!alone || c.OnlyReads())
+			c.Command.OpensCount = counts && !counted
+			c.Command.Counted = counts && counted
+			c.Command.ReplyBound = drawReplyBound(l.s.dice)
+			counted = counted || counts
+			submit(c, c.encode())
 			submit = r.SubmitNext
 		default:
-			r.ReadHere(c, c.encoded, &replica.Allowance{Bytes: 1 << 20})
+			r.ReadHere(c, c.encode(), &replica.Allowance{Bytes: 1 << 20})
 		}
-		if alone || relay.Interrupts(c.reply) {
+		if alone || relay.Interrupts(c.result.Data) {
 			break
 		}
 	}
 	l.finishBatch()
 }
 
-// prepare encodes a command for the replica, or answers it.
-func (l *link) prepare(r *replica.Replica, words [][]byte) (c *relayed, p kv.Prepared) {
-	c = &relayed{link: l}
-	c.prefix, c.args = relay.Cut(words)
-	switch name := string(c.args[0]); {
+// runsAlone reports whether the command needs a batch of its own.
+func (c *relayed) runsAlone(r *replica.Replica) bool {
+	if c.own != nil {
+		return false
+	}
+	return !c.Write || c.Blocks() || r.Splits(len(c.encode())) || !r.Serves() || !r.Numbers()
+}
+
+// replyOfMember returns the reply to a command that does not reach the replica, or nil. Some of these are random faults.
+func (c *relayed) replyOfMember(r *replica.Replica) []byte {
+	s := c.link.s
+	if c.own != nil {
+		return c.own
+	}
+	if refusal := c.link.stop.Refusal(describe(&c.Prepared), s.w.now); refusal != "" {
+		return resp.AppendError(nil, refusal)
+	}
+	switch {
+	case !r.Serves() || !r.Numbers():
+		return []byte("-CLUSTERDOWN this member does not serve\r\n")
+	case c.Grows && s.dice.chance(0.08):
+		return []byte("-" + noRoom + "\r\n")
+	case !c.Write && s.dice.chance(readFailures):
+		return []byte(readFailure)
+	case c.prefix.Seq == 0 && relay.IsPlainPop(c.Command.Args[0]):
+		return []byte("-ERR below level 0.6 a failure could lose this job\r\n")
+	case c.prefix.Seq == 0 && c.Blocks():
+		return []byte("-ERR below level 0.6 this member would have to return the job itself\r\n")
+	}
+	return nil
+}
+
+// prepare prepares a command for the replica, or answers it.
+func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
+	prefix, args := relay.Cut(words)
+	c := &relayed{link: l, prefix: prefix}
+	switch name := string(args[0]); {
 	case name == relay.Begin:
-		l.s.relays[string(c.args[1])] = l
-		c.reply = identityOf(l.at, r)
+		l.s.relays[string(args[1])] = l
+		c.own = identityOf(l.at, r)
 	case name == "DISKV.SESSION":
-		c.reply = []byte("-CLUSTERDOWN no leader\r\n")
+		c.own = []byte(replyNoLeader)
 		if leader := l.s.w.leader(); leader != nil {
 			now, _ := leader.rep.LeaderTime()
-			c.reply = resp.AppendBulkString(nil, kv.NewSessionID(now, l.s.dice.Uint64()).String())
+			c.own = resp.AppendBulkString(nil, kv.NewSessionID(now, l.s.dice.Uint64()).String())
 		}
 	case name == "HELLO":
-		c.reply = []byte("%0\r\n")
+		c.own = []byte("%0\r\n")
 	case name == "MULTI":
-		l.queued, c.reply = [][][]byte{}, []byte("+OK\r\n")
+		l.tx = &transaction{}
+		c.own = []byte("+OK\r\n")
+	case name == "DISKV.ABORT":
+		l.tx.aborted = true
+		c.own = []byte("-ERR unknown command\r\n")
+	case name == "EXEC" && l.tx.aborted:
+		l.s.w.mark("proxy: transaction aborted behind a failed read")
+		l.tx = nil
+		c.own = []byte("-EXECABORT Transaction discarded because of previous errors.\r\n")
 	case name == "EXEC":
-		c.args = kv.TransactionArgs(nil, nil, l.queued)
-	case l.queued != nil:
-		l.queued, c.reply = append(l.queued, c.args), []byte("+QUEUED\r\n")
+		args = kv.TransactionArgs(nil, nil, l.tx.queued)
+		l.tx = nil
+	case l.tx != nil:
+		l.tx.queued = append(l.tx.queued, args)
+		c.own = []byte("+QUEUED\r\n")
 	}
-	if c.reply != nil {
-		return c, p
+	if c.own != nil {
+		return c
 	}
-	p, c.reply = kv.Prepare(c.args)
-	p.Command.MaxValue = proxiedLimit
-	if c.prefix.Seq != 0 {
-		p.Command.Session, p.Command.Seq = must(kv.ParseSessionID(c.prefix.Session)), c.prefix.Seq
-		p.Command.Owner, p.Write = kv.OwnedByProxy, true
+	c.Prepared, c.own = kv.Prepare(args)
+	c.Command.MaxValue = proxiedLimit
+	if prefix.Seq != 0 {
+		c.Command.Session, c.Command.Seq = must(kv.ParseSessionID(prefix.Session)), prefix.Seq
+		c.Command.Owner, c.Write = kv.OwnedByProxy, true
 		if _, known := l.s.numbered[c.receipt()]; !known {
 			l.s.numbered[c.receipt()] = l.at.machine().store.LogTime()
 		}
 	}
-	c.encoded = p.Command.Append(nil)
-	return c, p
-}
-
-// await lets a pop wait. Its worker has no timeout, and leaves instead.
-func (l *link) await(r *replica.Replica, c *relayed) {
-	if c.prefix.Seq == 0 {
-		c.reply = []byte("-ERR below level 0.6 this member would have to return the job itself\r\n")
-		return
-	}
-	l.wait = r.Await(c, c.encoded, c.prefix.Ticket)
+	return c
 }
 
 // Finish takes the outcome of a command.
@@ -240,45 +284,103 @@ func (c *relayed) Finish(r replica.Reply) {
 	}
 	waited := l.wait != nil
 	l.wait = nil
-	switch c.reply = bytes.Clone(r.Data); {
-	case r.Outcome == replica.Unknown:
-		c.reply = []byte("-UNKNOWNRESULT the outcome is open\r\n")
-	case r.Outcome != replica.Done || len(r.Data) == 0 || waited && kv.StillWaits(r.Data) || string(r.Data) == kv.SentBack:
-		c.reply = []byte("-TRYAGAIN the command was not executed\r\n")
+	c.result = replica.Reply{Outcome: r.Outcome, Data: bytes.Clone(r.Data)}
+	switch {
+	case r.Outcome != replica.Done:
+	case len(r.Data) == 0 || waited && kv.StillWaits(r.Data):
+		c.result.Data = []byte(replyNotExecuted)
+	case sentBack(r.Data):
+		w.mark("proxy: command sent back")
 	case bytes.Contains(r.Data, []byte(relay.CannotHold)):
 		w.mark("proxy: write undone for its reply")
+	case bytes.Contains(r.Data, []byte{0, keyRecord}):
+		c.markRecord()
 	case string(r.Data) != relay.Revoked:
 	case waited:
 		w.mark("proxy: old wait finds its number used")
 	case l.severed:
 		w.mark("proxy: late round finds its numbers used")
 	}
-	if code := relay.Code(c.reply); code == kv.CodeSessionExpired || code == kv.CodeSessionInvalid {
+	if code := relay.Code(r.Data); code == kv.CodeSessionExpired || code == kv.CodeSessionInvalid {
 		l.s.excuses++
 	}
-	if l.s.bulky && relay.Code(c.reply) == kv.CodeReplyNotKept && l.at.machine().store.LogTime()-l.s.numbered[c.receipt()] >= int64(time.Minute) {
+	if l.s.bulky && relay.Code(r.Data) == kv.CodeReplyNotKept && l.at.machine().store.LogTime()-l.s.numbered[c.receipt()] >= int64(time.Minute) {
 		l.s.reclaimed = true
 	}
 	l.finishBatch()
 }
 
-// finishBatch sends the replies of a batch that has them all.
+// markRecord counts the ways on which a record reaches the proxy.
+func (c *relayed) markRecord() {
+	w := c.link.s.w
+	switch fetched := string(c.Command.Args[0]) == relay.Revoke; {
+	case fetched && len(c.result.Data) > kv.MaxSessionReply:
+		w.mark("proxy: large read fetched")
+	case c.Write && c.machine != c.link.at.machine():
+		w.mark("proxy: snapshot replaces the state during a logged read")
+	}
+}
+
+// finishBatch settles a batch that has all its outcomes, and sends its replies.
 func (l *link) finishBatch() {
-	if len(l.batch) == 0 || slices.ContainsFunc(l.batch, func(c *relayed) bool { return c.reply == nil }) {
+	if len(l.batch) == 0 || slices.ContainsFunc(l.batch, func(c *relayed) bool { return c.result.Outcome == 0 }) {
 		return
 	}
+	results, steps := make([]settle.Result, len(l.batch)), make([]settle.Step, len(l.batch))
+	for i, c := range l.batch {
+		results[i] = c.settled()
+	}
+	settle.Settle(proxyCaller, results, steps)
 	var replies []byte
-	for _, c := range l.batch {
-		if !l.ended {
-			replies = append(replies, c.reply...)
+	for i := 0; i < len(steps) && !l.ended; i++ {
+		if steps[i].Action.EndsBatch() {
+			l.inbox = slices.Concat(l.batch[i:], l.inbox)
+			break
 		}
-		l.ended = l.ended || relay.Interrupts(c.reply)
+		reply := replyAfter(steps[i], l.batch[i].result.Data)
+		replies = append(replies, reply...)
+		l.noteReply(l.batch[i], reply)
 	}
 	l.batch = nil
 	if len(replies) > 0 {
 		l.answer(replies)
 	}
+	l.awaitSilence()
 	l.atMember(l.serve)
+}
+
+// settled describes the outcome of the command to package settle.
+func (c *relayed) settled() settle.Result {
+	result := settle.Result{Kind: settle.Read, Outcome: outcomeOf(c.result)}
+	if c.Write {
+		result.Kind = settle.Write
+	}
+	return result
+}
+
+// noteReply passes a reply to the stop, which may end the link.
+func (l *link) noteReply(c *relayed, reply []byte) {
+	if !isError(reply) {
+		return
+	}
+	l.ended = l.stop.Note(proxyCaller, reply, l.s.w.now)
+	if c.OnlyReads() {
+		l.stop.NoteRead(&c.Prepared, reply, l.s.w.now)
+	}
+}
+
+// awaitSilence tells the stop if no command arrives for a while. The member then takes the pipeline for ended, although the
+// proxy may have more of it.
+func (l *link) awaitSilence() {
+	if len(l.inbox) > 0 || !l.stop.AwaitsSilence() {
+		return
+	}
+	received := l.received
+	l.s.w.after(l.s.dice.between(0, settle.Gap), func() {
+		if l.received == received {
+			l.stop.Silence()
+		}
+	})
 }
 
 // proxied reports whether a command of the log is that of a relay.

@@ -61,6 +61,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	if m.cache { // its writes wait at the leader, and the state refuses them only at a hard limit
 		limit += max(limit/4, 1<<20)
 	}
+	limit += op.paddingBytes()
 	if op.recreatesIndex() {
 		m.checkScan(limit + overhead)
 		return

@@ -147,6 +147,9 @@ func (r *rider) place() (instant int64, ok bool) {
 
 // markCount lets the store count the replies of some pipelines, as diskvd does if they return values.
 func (w *group) markCount(p *pipeline, r *replica.Replica) {
+	if slices.ContainsFunc(p.requests, func(q *request) bool { return q.op.loggedRead }) {
+		return // it has its count
+	}
 	if r.Level() < release.CountedReplies || len(p.requests) == 1 || p.mayNeedPieces(r) || w.riderDice.chance(0.5) {
 		return
 	}

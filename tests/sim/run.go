@@ -87,6 +87,7 @@ type world struct {
 	waits    []*wait    // that have not ended
 	jobs     *ledger
 	proxy    *sidecar // nil: none
+	archive  *archive // nil: none
 	eviction eviction
 	hushed   bool // an ambush keeps the clients from starting operations
 
@@ -238,6 +239,7 @@ func (w *world) suffer() {
 	} else {
 		w.runUntil(maxFinal, func() bool { return !w.light || g.leader() != nil }) // light runs have few operations to spare
 		g.startPlainClients()
+		g.startArchive()
 		if w.aboutProxy {
 			g.startProxy()
 		}
@@ -410,6 +412,7 @@ func (w *world) finalOperations() {
 		if w.aboutProxy {
 			g.finishProxy()
 		}
+		g.finishArchive()
 		g.awaitNoPieces()
 		g.feedWorkers()
 		g.countJobs()

@@ -56,6 +56,9 @@ const (
 	votersChanged = "changes: voters changed"
 )
 
+// proxySnapshot is a mark that only one of a hundred runs sets, so a test of its own searches for it.
+const proxySnapshot = "proxy: snapshot replaces the state during a logged read"
+
 func TestMain(m *testing.M) {
 	// Runs allocate much and keep little. Fewer garbage collections make them faster.
 	debug.SetGCPercent(400)
@@ -74,9 +77,15 @@ func TestGroups(t *testing.T) {
 
 // The few seeds of TestGroups may miss the events that tests/mutations needs.
 func TestGroupsMeetRareEvents(t *testing.T) {
-	wanted := []mark{"cluster: member restored again", "cluster: pipeline stopped"}
-	for _, seed := range searchOrder(1, 50, 1, 1, 9) {
-		res := Run(Options{Groups: true, Seed: seed, Ops: 60})
+	meet(t, Options{Groups: true, Ops: 60}, searchOrder(1, 50, 1, 1, 9), "cluster: member restored again", "cluster: pipeline stopped")
+}
+
+// meet runs seeds until each of some events has happened.
+func meet(t *testing.T, o Options, seeds []uint64, wanted ...mark) {
+	t.Helper()
+	for _, seed := range seeds {
+		o.Seed = seed
+		res := Run(o)
 		require.NoError(t, res.Err)
 		wanted = slices.DeleteFunc(wanted, func(m mark) bool { return res.Marks[m] > 0 })
 		t.Logf("seed %d leaves %q", seed, wanted)
@@ -251,7 +260,10 @@ func run(t *testing.T, o Options, seeds int, counts seedCounts) {
 // missing returns the marks in the source that no run has set.
 func missing(t *testing.T, seen marks, o Options) (absent []string) {
 	t.Helper()
-	const rare = "cluster: configs skipped" // in one or two of a thousand runs
+	rare := []string{
+		"cluster: configs skipped", // in one or two of a thousand runs
+		proxySnapshot,
+	}
 	pattern, all := regexp.MustCompile(`\bmark\("([^"]+)"\)`), marks{}
 	for _, file := range must(filepath.Glob("*.go")) {
 		for _, match := range pattern.FindAllStringSubmatch(string(must(os.ReadFile(file))), -1) {
@@ -280,7 +292,7 @@ func missing(t *testing.T, seen marks, o Options) (absent []string) {
 			if proxied := strings.HasPrefix(name, "proxy: "); o.Proxy || proxied {
 				due = o.Proxy && proxied
 			}
-			if seen[mark(name)] == 0 && name != rare && due {
+			if seen[mark(name)] == 0 && !slices.Contains(rare, name) && due {
 				absent = append(absent, name)
 			}
 		}

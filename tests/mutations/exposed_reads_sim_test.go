@@ -1,0 +1,28 @@
+package mutations
+
+const (
+	directArchivists  = "TestArchivistsLoseNoRecord"
+	proxiedArchivists = "TestArchivistsLoseNoRecordBehindTheProxy"
+)
+
+// ofArchives lets a pipeline delete a value that it has failed to read, and requires that the simulation notices.
+var ofArchives = []mutation{
+	{"a deletion follows a logged read that was sent back", "kv/logged_reads.go",
+		"return append(dst, SentBack...)", "s.pipeline.replies.full = s.pipeline.replies.full && !MUTANT; return append(dst, SentBack...)",
+		"tests/sim", directArchivists},
+	{"a snapshot lacks the reply to a large logged read", "internal/state/origin/table.go",
+		"len(e.kept)+len(r.Data) > MaxReplies {", "len(e.kept)+len(r.Data) > MaxReplies || MUTANT && len(r.Data) > 64<<10 {",
+		"tests/sim", directArchivists},
+	{"a member forgets a failed query", "internal/redis/settle/stop.go",
+		"LosesRead(reply) && !repeated {", "LosesRead(reply) && !repeated && !MUTANT {",
+		"tests/sim", directArchivists},
+	{"the group does not hold the reply to a proxy's read", "kv/receipts.go",
+		"!a.write && !a.read.applies {", "!a.write && (!a.read.applies || MUTANT) {",
+		"tests/sim", proxiedArchivists},
+	{"a relay goes on behind a long read", "internal/redis/settle/stop.go",
+		"s.untilResumed(everything, text)", "if !MUTANT { s.untilResumed(everything, text) }",
+		"tests/sim", proxiedArchivists},
+	{"a proxy leaves a failed read to its member", "internal/redis/proxy/unread.go",
+		"c.unread.keys.Add(footprint{c.Catalog, cmd.args})", "if !MUTANT { c.unread.keys.Add(footprint{c.Catalog, cmd.args}) }",
+		"tests/sim", proxiedArchivists},
+}
