@@ -271,18 +271,12 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	before, programs := len(c.Out), s.programs
 	c.Spend(c.Prices().Command + c.Prices().Arg*len(c.Args))
-	if d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget); d.Reason != acl.Allowed {
+	if d := denialOf(c, cmd, a); d.Reason != acl.Allowed {
 		c.Fail(d.Reply())
-	} else if a.transaction != nil && s.trial.running && !s.trial.onlyRefuses {
-		s.runIfIdle(c, cmd, a)
-	} else if a.transaction != nil {
-		s.transact(c, a.transaction)
-	} else if d := c.Deny(a.spec, c.Args); d.Reason != acl.Allowed {
-		c.Fail(d.Reply())
-	} else if s.trial.running && !s.trial.onlyRefuses && !a.spec.RunsScript() {
-		s.runIfIdle(c, cmd, a)
+	} else if s.trial.running {
+		s.runAndJudge(c, cmd, a)
 	} else {
-		c.Run(a.spec)
+		s.run(c, a)
 	}
 	if a.deferredRefusal != "" && !s.budget.Overdrawn() && !foundPresent(c.Out[before:]) {
 		s.budget.Abandon(a.deferredRefusal)
@@ -305,10 +299,6 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	if s.publisher.counter != nil {
 		s.endCounting(c, cmd, a)
-	}
-	if s.trial.onlyRefuses && !s.budget.Overdrawn() {
-		s.lowDisk.trialEnded = true
-		s.budget.Abandon(errNeedsLog)
 	}
 	if c.MustRetry {
 		s.publisher.pending = nil // the query will be repeated
@@ -348,6 +338,24 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	s.countWork(c.Logged)
 	s.budget = work.Budget{}
+}
+
+// denialOf checks the rights for a command. A transaction checks those for its commands when it runs them.
+func denialOf(c *command.Call, cmd *Command, a *admission) acl.Denial {
+	d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget)
+	if d.Reason != acl.Allowed || a.transaction != nil {
+		return d
+	}
+	return c.Deny(a.spec, c.Args)
+}
+
+// run runs a permitted command or transaction.
+func (s *Store) run(c *command.Call, a *admission) {
+	if a.transaction != nil {
+		s.transact(c, a.transaction)
+	} else {
+		c.Run(a.spec)
+	}
 }
 
 // commit ends the changes of a command and reports them to the observer and the listener.

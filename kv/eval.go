@@ -113,7 +113,7 @@ func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
 		s.programs = s.programs.Called(called.SHA)
 		c.Budget.Pass(work.Program)
 	case !s.programs.Crowded(kind, roomFor(c, kind)):
-	case s.trial.running && !s.trial.atReplica && !s.trial.onlyRefuses && !c.LowDisk:
+	case s.trial.running && !s.trial.atReplica && s.trial.purpose == forReply && !c.LowDisk:
 		c.Budget.Abandon(errNeedsLog)
 		return false
 	case s.scripting.read.Get(s.programs, called.SHA) == nil:

@@ -40,9 +40,6 @@ const (
 	errNearlyFull = diskspace.NearlyFull
 )
 
-// screenWork bounds step 1, which cannot pause. It is enough to compile a script of some thousand lines.
-const screenWork = 4 * readAllowance
-
 // TakesLowDiskStamp reports whether a command gets the stamp [Command.LowDisk] in place of a refusal, in a group with a feature level.
 func (p *Prepared) TakesLowDiskStamp(level release.Level) bool {
 	if p.mayNeedNoSpace {
@@ -94,22 +91,16 @@ type lowDiskWatch struct {
 	logged  int64
 	account lowdisk.Account
 	call    lowdisk.Call // the present one
-
-	trialEnded bool // the last trial has run to its end
-	trialDrew  bool // it has drawn random numbers, so the log may take another way
-	trialTimed bool // it has read the clock, with the same effect
-
-	foreseeing bool      // the present trial is that of [Store.foresee]
-	foreseen   foresight // by the last trial of a plain write or a transaction
 }
 
-// barsAsIdle reports whether the call of the last trial must stay out of the log as an idle one. If the outcome of a trial with chance
+// barsAsIdle reports whether the call of a dry run must stay out of the log as an idle one. If the outcome of a run with chance
 // decided that, a script that writes with probability p would write with p². So the past of its scripts decides.
-func (w *lowDiskWatch) barsAsIdle(scripts []lowdisk.Script, idle bool) bool {
+func (w *lowDiskWatch) barsAsIdle(scripts []lowdisk.Script, run dryRun) bool {
+	idle := run.effect == dryUnchanged
 	switch {
-	case w.trialDrew:
+	case run.sawChance:
 		return w.account.BarsIdleScripts(scripts)
-	case w.trialTimed: // a barred poll still passes when a job is due, or its queue would never drain
+	case run.sawClock: // a barred poll still passes when a job is due, or its queue would never drain
 		return w.account.BarsIdleScripts(scripts) && idle
 	}
 	return w.account.BarsIdle() && idle
@@ -163,12 +154,12 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 	if !cmd.LowDisk {
 		return ""
 	}
-	foreseen := effective
+	foreseen := dryChanges
 	if s.mayFindPresent(a) {
 		foreseen = s.foresee(now, a)
 	}
 	switch {
-	case s.shortages(cmd, a).lowDisk && foreseen == effective:
+	case s.shortages(cmd, a).lowDisk && foreseen == dryChanges:
 		return errLowDisk
 	case s.lowDisk.account.BarsRenewals() && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
 		return errLowDisk
@@ -183,11 +174,11 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 	if account.BarsLarge(scripts, len(encoded), space.ForWrites, s.declaredBytes(cmd, a)) {
 		return errLargeCall
 	}
-	refused, idle := s.tryForRefusal(now, a)
-	if refused {
+	run := s.runLeadingScripts(now, a)
+	if run.effect == dryRefused && !run.sawChance {
 		return errLowDisk
 	}
-	if s.lowDisk.barsAsIdle(scripts, idle) {
+	if s.lowDisk.barsAsIdle(scripts, run) {
 		return errIdleScript
 	}
 	if !account.Admit(scripts, len(encoded)) {
@@ -247,32 +238,23 @@ func deletesKeys(a *admission) bool {
 	return keyDeletions[a.spec] || a.spec.Name == "flushall" || a.spec.Name == "flushdb"
 }
 
-// tryForRefusal runs the decoded command as a trial that can only refuse, and reports whether it does. idle means that
-// the command has reached its end without a write.
-func (s *Store) tryForRefusal(now int64, a *admission) (refused, idle bool) {
+// runLeadingScripts runs the decoded command dry, up to its first permitted or plain write.
+func (s *Store) runLeadingScripts(now int64, a *admission) dryRun {
 	if !s.has(release.ScriptTrials) || s.replicaOf.withholds(a) {
-		return false, false
+		return dryRun{effect: dryUnknown}
 	}
-	whole := true
+	plain := -1
 	if t := a.transaction; t != nil {
-		plain := slices.IndexFunc(t.commands, func(c admitted) bool { return c.write && !c.spec.RunsScript() })
+		plain = slices.IndexFunc(t.commands, func(c admitted) bool { return c.write && !c.spec.RunsScript() })
 		if plain >= 0 {
 			t.commands = t.commands[:plain]
-			whole = false
 		}
 	}
-	s.scripting.queryTime = max(s.logTime, now)
-	usual := s.attempt
-	s.attempt = attempt{units: screenWork, running: true}
-	s.trial.onlyRefuses = true
-	s.lowDisk.trialEnded = false
-	s.lowDisk.trialDrew = false
-	s.lowDisk.trialTimed = false
-	c := s.runTrial(nil, now, a)
-	s.trial.onlyRefuses = false
-	s.attempt = usual
-	s.dropEffects()
-	return refusedForDisk(c.Out) && !c.MustRetry && !s.lowDisk.trialDrew, whole && s.lowDisk.trialEnded && !c.MustRetry
+	run := s.runDry(nil, now, a, forRefusal)
+	if plain >= 0 && run.effect == dryUnchanged {
+		run.effect = dryUnknown
+	}
+	return run
 }
 
 // partsOf returns the commands of a transaction, or the command itself.

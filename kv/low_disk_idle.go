@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"diskv/internal/release"
-	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -30,16 +29,6 @@ const (
 		"their share of it: this one is refused until space is free; diskvctl status names the member"
 	errRepeatedCommand = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of this command have used up their " +
 		"share of it at this member: free some space, or use another member; diskvctl status names the member"
-)
-
-// foresight is what a write would do in the present state.
-type foresight uint8
-
-const (
-	effective foresight = iota
-	unchanging
-	postponing // it only puts off deadlines
-	unforeseen // it takes too long, or needs a value from the disk or a time entry
 )
 
 // undoableWrites change only keys.
@@ -74,36 +63,6 @@ func (a *admission) dropMessages() {
 	}
 }
 
-// runUnlessEffective runs such a write in a trial, and ends that trial unless its reply is the one that the log would give.
-func (s *Store) runUnlessEffective(c *command.Call, cmd *Command, a *admission) {
-	watch := &s.lowDisk
-	if s.refuseOrDefer(cmd, a) != "" {
-		watch.foreseen = unchanging
-		c.NeedLog()
-		return
-	}
-	if a.transaction != nil {
-		s.transact(c, a.transaction)
-	} else {
-		c.Trial = endsOwnTrial[a.spec]
-		c.Run(a.spec)
-	}
-	switch {
-	case s.onlyPostpones(cmd, a):
-		watch.foreseen = postponing
-	case s.hasEffects() || c.Budget.Refusal == errNeedsLog:
-		watch.foreseen = effective
-	case c.Budget.Overdrawn() || c.MustRetry:
-		watch.foreseen = unforeseen
-	default:
-		watch.foreseen = unchanging
-	}
-	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
-	if watch.foreseeing || watch.foreseen == effective || watch.foreseen == postponing || slices.ContainsFunc(partsOf(cmd, a), byLog) {
-		c.NeedLog()
-	}
-}
-
 var deadlineWrites = specsOf("expire", "pexpire", "expireat", "pexpireat", "getex", "persist",
 	"hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex", "hpersist")
 
@@ -126,19 +85,10 @@ func (s *Store) onlyPostpones(cmd *Command, a *admission) bool {
 	return true
 }
 
-// foresee runs the decoded write, which must be undoable, and leaves no trace of it. It takes a bounded time.
-func (s *Store) foresee(now int64, a *admission) foresight {
-	s.scripting.queryTime = max(s.logTime, now)
+// foresee runs the decoded write dry, as on a low disk. It must be undoable.
+func (s *Store) foresee(now int64, a *admission) dryEffect {
 	s.decoded.LowDisk = true
-	usual := s.attempt
-	s.attempt = attempt{units: screenWork, running: true}
-	s.lowDisk.foreseeing = true
-	s.lowDisk.foreseen = effective // if its user may not run it
-	s.runTrial(nil, now, a)
-	s.lowDisk.foreseeing = false
-	s.attempt = usual
-	s.dropEffects()
-	return s.lowDisk.foreseen
+	return s.runDry(nil, now, a, forEffect).effect
 }
 
 // MayBeIdle reports whether an encoded write may change nothing, so that a low disk should not take it unchecked. That is false
@@ -151,7 +101,7 @@ func (s *Store) MayBeIdle(encoded []byte, now int64) (mayBeIdle bool) {
 		a.dropMessages()
 		if a.isUndoable() {
 			foreseen := s.foresee(now, a)
-			mayBeIdle = foreseen != effective
+			mayBeIdle = foreseen != dryChanges
 		} else {
 			mayBeIdle = s.untriedPart(cmd, a) != nil
 		}
@@ -168,17 +118,17 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 			return
 		}
 		a.dropMessages()
-		foreseen := unforeseen
+		foreseen := dryUnknown
 		if a.isUndoable() {
 			foreseen = s.foresee(now, a)
 		}
 		untried := s.untriedPart(cmd, a)
 		switch {
-		case foreseen == unchanging, untried != nil && loadsProgram(untried):
+		case foreseen == dryUnchanged, untried != nil && loadsProgram(untried):
 			if admitted := account.AdmitIdleWrite(len(encoded)); !admitted {
 				refusal = errIdleWrite
 			}
-		case foreseen == postponing:
+		case foreseen == dryPostpones:
 			if admitted := account.AdmitPostponement(len(encoded)); !admitted {
 				refusal = errPostponement
 			}

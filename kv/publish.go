@@ -82,9 +82,12 @@ func publish(c *command.Call) {
 			f.recorder.Add(strings.ToUpper(c.Spec.Name), channel, payload)
 		}
 	}
-	if c.InScript && c.Has(release.DiscardedCounts) && s.scripting.engine.At(c.Level).DiscardsReply() {
-		c.Number(0) // asking for the count could undo the script
-		return
+	if c.InScript && c.Has(release.DiscardedCounts) {
+		engine := s.scripting.engine.At(c.Level)
+		if engine.DiscardsReply() {
+			c.Number(0) // asking for the count could undo the script
+			return
+		}
 	}
 	c.Out = resp.AppendInt(c.Out, s.publisher.receivers(c, &s.decoded, scope, channel))
 }

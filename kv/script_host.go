@@ -241,8 +241,8 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
 	}
-	if h.inner.ShowsTime && s.trial.onlyRefuses && !endsOwnTrial[a.spec] { // the reply to an idle poll has no time
-		s.lowDisk.trialTimed = true
+	if h.inner.ShowsTime && s.trial.running {
+		s.trial.result.sawClock = true
 	}
 	h.screenOutcome(&a, h.inner.Out[len(dst):], changed)
 	h.recordError(h.inner.Out, len(dst))

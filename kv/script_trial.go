@@ -1,15 +1,12 @@
 package kv
 
 import (
-	"errors"
 	"slices"
 
-	"diskv/internal/release"
-	"diskv/internal/state/cold"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
-	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 // Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
@@ -20,12 +17,13 @@ import (
 // write that has never happened. The script then runs again, so the side effects of a trial wait for its success. script_chance.go
 // lists what that second run could see differently.
 
-// trial is the run of a script or a plain write in a query, although its command may write.
+// trial is the present dry run; see dry_run.go.
 type trial struct {
-	running     bool
-	declined    bool // it has ended, and needs the log
-	onlyRefuses bool // nobody gets another reply than the refusal of a low disk; see low_disk.go
-	atReplica   bool // see [Store.TryAsReplica]
+	running   bool
+	purpose   dryPurpose
+	declined  bool // it has ended, and needs the log
+	atReplica bool // see [Store.TryAsReplica]
+	result    dryRun
 
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
@@ -44,9 +42,6 @@ const (
 	keptEffects = 1 << 15
 )
 
-// errNeedsLog ends a trial. No client gets it.
-const errNeedsLog = command.ErrNeedsLog
-
 // ObserveScripts makes the store report whether a run of EVAL, EVALSHA or FCALL has needed the log; nil ends that. It reports
 // logged runs, and trials that succeed. name is the first argument, and is valid only during the call.
 func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
@@ -56,49 +51,6 @@ func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
 // TryAsReplica sets whether trials keep new scripts to this member, as EVAL_RO does. That is for a member whose clients
 // would get a redirect in place of a slot.
 func (s *Store) TryAsReplica(atReplica bool) { s.trial.atReplica = atReplica }
-
-// runTrial runs the decoded command as a trial. The caller drops or releases its effects.
-func (s *Store) runTrial(dst []byte, now int64, a *admission) *command.Call {
-	t := &s.trial
-	t.running = true
-	t.declined = false
-	t.holding = true
-	s.counting.deferring = true
-	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
-	c.NowIsBound = s.leased.timeIsBound && !t.onlyRefuses
-	effects := s.space.Effects
-	s.start(c, &s.decoded, a)
-	s.space.Effects = effects // an undo leaves them, because in the log every member has the same ones
-	t.running = false
-	return c
-}
-
-// try runs the decoded write as a trial. It appends no reply if the write needs the log. retry means that the
-// trial must run again, when the state has what it waits for.
-func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bool) {
-	if !s.has(release.ScriptTrials) {
-		return dst, false
-	}
-	c, t := s.runTrial(dst, now, a), &s.trial
-	postponed := s.values.Postponed()
-	if postponed || t.declined || c.MustRetry {
-		s.dropEffects()
-		return dst, postponed || !t.declined
-	}
-	s.releaseEffects(c.Now)
-	if a.crossed || s.decoded.DB != 0 {
-		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, c.Now+s.wallOffset)
-	}
-	return c.Out, false
-}
-
-// lacksReply reports whether a run has been ended, and only the log can tell its reply. The refusal of a low disk is final.
-func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != errLowDisk }
-
-// lacksValue reports whether a command has ended for a value that nobody can read. A trial then fails like any read.
-func lacksValue(b *work.Budget) bool {
-	return b.Missing() != nil && !errors.Is(b.Missing(), cold.ErrLater)
-}
 
 // effect runs a side effect of a script, in a trial only after its success. bytes is the memory that it keeps until then.
 func (t *trial) effect(bytes int, run func()) {
@@ -186,10 +138,10 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	switch {
 	case refusal == errLowDisk: // the log would have the same stamp
 		return true
-	case a.write && (refusal != "" || !h.isIdle(a.spec, args)): // the log has the present limits and stamps
+	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
-	case a.spec.Name == "time" && storeOf(h.outer).trial.onlyRefuses:
-		storeOf(h.outer).lowDisk.trialTimed = true
+	case a.spec.Name == "time" && storeOf(h.outer).trial.purpose == forRefusal:
+		storeOf(h.outer).trial.result.sawClock = true
 		return true
 	case differsInLog(a.spec):
 		return h.needLog()
@@ -202,17 +154,6 @@ func differsInLog(spec *Spec) bool {
 	return spec.Flags&(command.ByLog|command.KeepsCursors|command.NoView) != 0
 }
 
-// The writes that change nothing while all their keys are absent, and those for which the first key is enough. With them
-// a worker polls an empty queue. The last ones can be attempts at a lock.
-var (
-	idleWithoutKeys   = specsOf(slices.Concat(idlewrite.Names(idlewrite.NoKeys), idlewrite.Names(idlewrite.NoElements))...)
-	idleWithoutSource = specsOf(idlewrite.Names(idlewrite.NoSource)...)
-	idleWhileTaken    = specsOf(idlewrite.Names(idlewrite.KeyTaken)...)
-)
-
-// endsOwnTrial has the writes to streams that end a trial by themselves, before their first change.
-var endsOwnTrial = specsOf(slices.Concat(idlewrite.Names(idlewrite.NoDelivery), idlewrite.Names(idlewrite.NoExcess))...)
-
 func specsOf(names ...string) map[*Spec]bool {
 	specs := make(map[*Spec]bool)
 	for _, s := range keyCommands {
@@ -223,24 +164,21 @@ func specsOf(names ...string) map[*Spec]bool {
 	return specs
 }
 
-// isIdle reports whether a write may run in a trial. Most such writes certainly change nothing, or end the trial before a change.
-// One that depends on elements, and any write on a low disk, may end it afterwards.
-func (h *scriptHost) isIdle(spec *Spec, args [][]byte) bool {
-	screening := storeOf(h.outer).trial.onlyRefuses // the key may have changed when the log runs the script
-	if h.outer.LowDisk && !h.outer.Logged && !screening && undoableWrites[spec] {
-		return true
+// mayRunDry reports whether a write of the script may run in a dry run, which ends if it changes anything.
+func (h *scriptHost) mayRunDry(spec *Spec, args [][]byte) bool {
+	if storeOf(h.outer).trial.purpose == forRefusal { // a present key may have changed when the log runs the script
+		return isOftenIdle(&h.inner, spec, args) && !endsOwnTrial[spec] && lacksFirstKey(&h.inner, spec, args)
 	}
-	if endsOwnTrial[spec] {
-		return !screening && len(args) <= idlewrite.MaxArgs
+	return h.outer.TriesOnLowDisk() && undoableWrites[spec] || isOftenIdle(&h.inner, spec, args)
+}
+
+// lacksFirstKey reports whether the first key of a write is absent. An expired key counts as present, because the write removes it.
+func lacksFirstKey(c *command.Call, spec *Spec, args [][]byte) bool {
+	for i := range command.KeyPositions(spec, args) {
+		_, present := c.DB.Get(shard.Of(args[i]), args[i])
+		return !present
 	}
-	if !screening && dependsOnElements(spec, args) {
-		return !isWithheld(&h.inner, args[1])
-	}
-	if idleWhileTaken[spec] {
-		return !screening && idlewrite.KindOf(spec.Name, args) != 0 && isTaken(&h.inner, args[1])
-	}
-	needsSource := idleWithoutSource[spec]
-	return (needsSource || idleWithoutKeys[spec]) && len(args) <= idlewrite.MaxArgs && lacksKeys(&h.inner, spec, args, needsSource)
+	return true
 }
 
 // screenOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
@@ -267,7 +205,7 @@ func (h *scriptHost) endScreening(workBefore int) {
 	if hasEffects || lacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
-	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !s.trial.onlyRefuses) {
+	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && s.trial.purpose != forRefusal) {
 		observe(c.Args[1], h.neededLog)
 	}
 }

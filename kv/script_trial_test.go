@@ -104,8 +104,8 @@ func TestEachTrialAnswersLikeTheLog(t *testing.T) {
 func TestAScriptTriesAHeldLockWithoutTheLog(t *testing.T) {
 	m := newScripted(t, release.Current, "SET lock owner PX 5000", "RPUSH list a")
 	for line, want := range map[string]string{
-		"SET lock me NX PX 100": "_\r\n", "SETNX lock me": ":0\r\n",
-		"SET lock me": "", "SET lock me XX": "", "SET lock me NX GET": "", "SET free me NX": "", "SET list me NX": "",
+		"SET lock me NX PX 100": "_\r\n", "SET list me NX": "_\r\n", "SETNX lock me": ":0\r\n",
+		"SET lock me": "", "SET lock me XX": "", "SET lock me NX GET": "", "SET free me NX": "",
 	} {
 		require.Equal(t, want, m.try(append([]string{"EVALSHA", m.load(callArgs), "0"}, strings.Fields(line)...)...), line)
 	}

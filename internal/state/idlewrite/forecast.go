@@ -17,7 +17,7 @@ const (
 
 // Pays reports whether a write is likely to be idle. SCRIPT LOAD always is: its reply tells nothing, libraries repeat it for each
 // new connection, and a trial in vain costs less than the compilation that follows.
-func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.Rule() == Loaded }
+func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.LoadsScript() }
 
 // Logged notes the RESP3 reply of a write that has gone through the log.
 func (f *Forecast) Logged(k Kind, reply []byte) {
@@ -32,7 +32,7 @@ func (f *Forecast) Logged(k Kind, reply []byte) {
 
 // seemsIdle reports whether a reply is the one of an idle write.
 func (k Kind) seemsIdle(reply []byte) bool {
-	if commands[k].name == setBit {
+	if commands[k] == setBit {
 		return string(reply) == ":1\r\n" // the earlier value of the bit
 	}
 	return IsEmpty(reply)

@@ -2,57 +2,31 @@
 //
 // Redis writes nothing to its disk for such an idle write, and applications poll with them. A slot would cost each poll an fsync at
 // every member. So a member may try one as a read, like a script. A [Forecast] says whether that is worth a trial, and the store
-// decides by the [Rule] whether the write is idle. So a wrong forecast only costs time.
+// finds out by a dry run whether the write is idle. So a wrong forecast only costs time.
 package idlewrite
-
-// Rule is the state in which a write is idle.
-type Rule uint8
-
-// The rules.
-const (
-	Never       Rule = iota
-	NoKeys           // all its keys are absent
-	NoSource         // its first key is absent
-	KeyTaken         // its key has a string, as for a lock that is held
-	NoDelivery       // its streams have nothing for a consumer that they have seen lately
-	NoExcess         // its stream has nothing to trim
-	NoElements       // its key is absent, or has nothing that it would remove
-	HasElements      // its key has all that it would add, such as the members of a set, or a bit
-	Loaded           // its script is loaded already, in a group that shares it with no other
-)
 
 // MaxArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
 const MaxArgs = 16
 
-// Kind is a command that has a rule, or 0 for any other.
+// Kind is a command that is often idle, or 0 for any other.
 type Kind uint8
 
 const scriptLoad, setBit = "script|load", "setbit"
 
-var commands = [...]struct {
-	name string
-	rule Rule
-}{
-	{"", Never},
-	{"del", NoKeys}, {"unlink", NoKeys}, {"getdel", NoKeys}, {"getex", NoKeys}, {"hdel", NoElements},
-	{"expire", NoKeys}, {"pexpire", NoKeys}, {"expireat", NoKeys}, {"pexpireat", NoKeys}, {"persist", NoKeys},
-	{"lpop", NoKeys}, {"rpop", NoKeys}, {"lmpop", NoKeys}, {"blpop", NoKeys}, {"brpop", NoKeys}, {"blmpop", NoKeys},
-	{"lrem", NoElements}, {"ltrim", NoKeys}, {"spop", NoKeys}, {"srem", NoElements},
-	{"zpopmin", NoKeys}, {"zpopmax", NoKeys}, {"zmpop", NoKeys}, {"bzpopmin", NoKeys}, {"bzpopmax", NoKeys}, {"bzmpop", NoKeys},
-	{"zrem", NoElements}, {"zremrangebyscore", NoElements}, {"zremrangebyrank", NoElements}, {"zremrangebylex", NoElements},
-	{"rpoplpush", NoSource}, {"brpoplpush", NoSource}, {"lmove", NoSource}, {"blmove", NoSource}, {"smove", NoSource},
-	{"set", KeyTaken}, {"setnx", KeyTaken},
-	{"hsetnx", HasElements}, {"sadd", HasElements}, {"zadd", HasElements}, {"pfadd", HasElements}, {setBit, HasElements},
-	{"xack", NoElements}, {"delifeq", NoElements},
-	{"xreadgroup", NoDelivery}, {"xautoclaim", NoDelivery},
-	{"xtrim", NoExcess},
-	{scriptLoad, Loaded},
+var commands = [...]string{
+	"",
+	"del", "unlink", "getdel", "delifeq", "getex", "expire", "pexpire", "expireat", "pexpireat", "persist",
+	"set", "setnx", setBit, "pfadd", "hsetnx", "hdel", "sadd", "spop", "srem", "smove",
+	"lpop", "rpop", "lmpop", "blpop", "brpop", "blmpop", "lrem", "ltrim", "rpoplpush", "brpoplpush", "lmove", "blmove",
+	"zadd", "zpopmin", "zpopmax", "zmpop", "bzpopmin", "bzpopmax", "bzmpop", "zrem", "zremrangebyscore", "zremrangebyrank", "zremrangebylex",
+	"xack", "xreadgroup", "xautoclaim", "xtrim",
+	scriptLoad,
 }
 
 var kinds = func() map[string]Kind {
 	all := make(map[string]Kind)
-	for i, c := range commands {
-		all[c.name] = Kind(i)
+	for i, name := range commands {
+		all[name] = Kind(i)
 	}
 	return all
 }()
@@ -81,18 +55,8 @@ func hasIdleForm(name string, args [][]byte) bool {
 	return true
 }
 
-// Rule returns the state in which a write of the kind is idle.
-func (k Kind) Rule() Rule { return commands[k].rule }
-
-// Names returns the commands that have a rule.
-func Names(r Rule) (names []string) {
-	for _, c := range commands {
-		if c.rule == r {
-			names = append(names, c.name)
-		}
-	}
-	return names
-}
+// LoadsScript reports whether the kind is SCRIPT LOAD.
+func (k Kind) LoadsScript() bool { return commands[k] == scriptLoad }
 
 // addsOnCondition reports whether a ZADD has the option NX, GT, LT or CH. Without them, a reply of 0 usually means a new score.
 func addsOnCondition(args [][]byte) bool {

@@ -12,17 +12,17 @@ func kindOf(line string) Kind {
 	return KindOf(strings.Fields(line)[0], bytes.Fields([]byte(line)))
 }
 
-func TestRules(t *testing.T) {
-	for line, rule := range map[string]Rule{
-		"rpop q": NoKeys, "lmove a b LEFT LEFT": NoSource, "xautoclaim s g c 1 0": NoDelivery,
-		"set k v NX": KeyTaken, "set k v PX 5 nx": KeyTaken, "setnx k v": KeyTaken,
-		"set k nx": Never, "set k v PX 5": Never, "set k v IFEQ nx": Never, "set k v NX GET": Never, "incr k": Never,
-		"zadd z GT 1 m": HasElements, "zadd z XX CH 1 m": HasElements, "zadd z XX 1 gt": Never, "zadd z 1 m": Never,
-		"setbit k 7 1": HasElements, "setbit k 7 0": Never,
-		"script LOAD x": Loaded, "script flush sync": Never, "function load x": Never,
-		"del" + strings.Repeat(" k", MaxArgs): Never,
+func TestKinds(t *testing.T) {
+	for line, name := range map[string]string{
+		"rpop q": "rpop", "lmove a b LEFT LEFT": "lmove", "xautoclaim s g c 1 0": "xautoclaim",
+		"set k v NX": "set", "set k v PX 5 nx": "set", "setnx k v": "setnx",
+		"set k nx": "", "set k v PX 5": "", "set k v IFEQ nx": "", "set k v NX GET": "", "incr k": "",
+		"zadd z GT 1 m": "zadd", "zadd z XX CH 1 m": "zadd", "zadd z XX 1 gt": "", "zadd z 1 m": "",
+		"setbit k 7 1": setBit, "setbit k 7 0": "",
+		"script LOAD x": scriptLoad, "script flush sync": "", "function load x": "",
+		"del" + strings.Repeat(" k", MaxArgs): "",
 	} {
-		require.Equal(t, rule, kindOf(line).Rule(), line)
+		require.Equal(t, name, commands[kindOf(line)], line)
 	}
 }
 

@@ -291,6 +291,7 @@ func (c *Call) Store(key, value []byte, expiry int64) {
 // Assign is Store with the events of SET. If the expiry has passed, it removes the key.
 func (c *Call) Assign(key, value []byte, expiry int64) {
 	if c.Passed(expiry) {
+		c.MustRetry = c.MustRetry || !c.Logged && expiry > c.Log // in the log it may not have passed yet
 		c.expire(key)
 		return
 	}

@@ -41,6 +41,9 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 		return
 	}
 	it, found := c.Peek(c.Args[1])
+	if found && relative && o.Shortens() {
+		c.Present() // a clock that is ahead would refuse too much
+	}
 	found = found && o.Allow(it.Expiry(), ms)
 	if found && ms <= 0 {
 		c.Del(it.Key()) // before the epoch; 0 would mean never

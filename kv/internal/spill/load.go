@@ -64,7 +64,7 @@ func (v *Values) Load(it keyspace.Item, b *work.Budget) (keyspace.Item, error) {
 		return keyspace.Item{}, v.reader.failure
 	}
 	logged := v.reader.step == Logged
-	if !logged && b.Overdrawn() {
+	if !logged && (b.Overdrawn() || v.reader.postponed) { // the index follows a deletion with a budget of its own
 		return keyspace.Item{}, cold.ErrLater
 	}
 	f := v.files.table.Fetch(it)

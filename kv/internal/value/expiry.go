@@ -34,6 +34,9 @@ func (o *ExpireOptions) Parse(words [][]byte) (refusal string) {
 	return ""
 }
 
+// Shortens reports whether the options allow only an earlier expiry.
+func (o ExpireOptions) Shortens() bool { return o.lt }
+
 // Allow reports whether the options allow a change of the expiry from old. 0
 // means never.
 func (o ExpireOptions) Allow(old, expiry int64) bool {

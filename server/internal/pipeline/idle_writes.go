@@ -21,7 +21,7 @@ func (m *Member) idleKind(req *command.Request) idlewrite.Kind {
 	if kind == 0 || req.Blocks() {
 		return 0
 	}
-	if kind.Rule() == idlewrite.Loaded && !m.Router.View().Plain() {
+	if kind.LoadsScript() && !m.Router.View().Plain() {
 		return 0 // the reply must wait for the other groups
 	}
 	return kind

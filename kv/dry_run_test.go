@@ -9,34 +9,42 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/internal/state/idlewrite"
+	"diskv/tests/kvtest"
 )
 
-func TestEachTriedWriteAnswersLikeTheLog(t *testing.T) {
-	m := newScripted(t, release.Current, "DISKV.FEED seed", "SET string 1 PX 5000", "HSET hash 0 1", "RPUSH list 0", "SADD set 0", "ZADD zset 1 0",
-		"PFADD sketch 0")
-	var answered []string
-	for _, rule := range []idlewrite.Rule{idlewrite.NoKeys, idlewrite.NoSource, idlewrite.KeyTaken, idlewrite.NoElements, idlewrite.HasElements} {
-		for _, name := range idlewrite.Names(rule) {
-			for _, key := range strings.Fields("absent string hash list set zset sketch") {
-				for _, form := range []string{"K", "K 0", "K 7", "K 7 8", "K NX 5 0", "K GT 0 0", "K GT 5 0", "K 7 1", "K 6 1", "K 0 -1", "K list", "K list LEFT LEFT", "K list 0", "1 K LEFT", "1 K MIN", "K - +", "K EX 9", "K v NX PX 9"} {
-					line := name + " " + strings.ReplaceAll(form, "K", key)
-					fed := m.Store.Feed().End()
-					reply := m.try(strings.Fields(line)...)
-					require.Equal(t, fed, m.Store.Feed().End(), line)
-					if reply == "" || reply[0] == '-' {
-						continue
-					}
-					require.Equal(t, reply, m.log(strings.Fields(line)...), line)
-					require.Zero(t, m.Store.Effects(), line)
-					answered = append(answered, line)
-				}
-			}
-		}
+func TestADryRunLeavesBlockedClientsAlone(t *testing.T) {
+	l := newWaitingLeader(t)
+	l.store.RaiseLevel(release.Current)
+	l.settle("RPUSH source a")
+	client := l.enter("BLPOP jobs 0")
+	for _, line := range []string{"RPUSH jobs a", "LMOVE source jobs LEFT LEFT", "RENAME source jobs"} {
+		p := l.prepare(line)
+		changes, known := l.store.RunDry(p.Command.Append(nil), l.now)
+		require.True(t, changes && known, line)
+		l.Step()
+		require.Zero(t, l.attempts, line)
 	}
-	require.Subset(t, answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0",
-		"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "zadd zset NX 5 0", "hsetnx hash 0 -1",
-		"zadd zset GT 0 0", "pfadd sketch 0", "pfadd sketch", "setbit string 7 1", "delifeq string 7"})
+
+	l.propose(scriptPush + "jobs a")
+	l.applySlot()
+	for _, line := range []string{"LREM jobs 0 other", "SET jobs v NX", "PERSIST jobs", "LPOP jobs 0"} {
+		p := l.prepare(line)
+		reply, _ := l.store.Query(nil, l.now, p.Command.Append(nil))
+		require.Empty(t, reply, "%s has seen an element that is promised to the client", line)
+	}
+	l.settle()
+	require.Equal(t, "jobs a", client.state)
+}
+
+func TestATrialDoesNotActOnAClockThatMayBeAhead(t *testing.T) {
+	m := newScripted(t, release.Current, "SET lock other PX 9000")
+	deadline := fmt.Sprint(kvtest.Read(t, []byte(m.log("PEXPIRETIME", "lock"))).Int - 8950)
+	m.Store.OverestimateTime(true)
+	ahead := m.Now + int64(100*time.Millisecond)
+	for line, want := range map[string]string{"SET lock me NX PX 50": "_\r\n", "PEXPIRE lock 8950 LT": "", "SET free me NX PXAT " + deadline: ""} {
+		reply, _ := m.Store.Query(nil, ahead, m.encode(strings.Fields(line)...))
+		require.Equal(t, want, string(reply), line)
+	}
 }
 
 func TestTheLogGetsEachWriteWithAnEffectOrARefusal(t *testing.T) {
