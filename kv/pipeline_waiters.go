@@ -74,8 +74,9 @@ func (s *Store) isFilled(k owedKey) (filled bool) {
 	key := []byte(k.name)
 	_ = s.look(k.db, func(c *command.Call) { // a value that cannot be read has ruined the store
 		it, found := c.Peek(key)
-		changed := found && it.Kind() == k.kind && it.Changed() == s.space.Slot
-		filled = changed && countElements(c, key, k.waitKind) > 0
+		if found && it.Kind() == k.kind && it.Changed() == s.space.Slot {
+			filled = countElements(c, key, k.waitKind) > 0
+		}
 	})
 	return filled
 }

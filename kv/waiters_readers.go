@@ -99,7 +99,7 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 	}
 	before, allowance := s.work, s.attempt.units
 	s.attempt.units = maxCatchWork
-	reply, long := s.ride(nil, w.Command.Append(nil), maxCaughtBytes)
+	reply, long := s.ride(nil, w.Command.Append(nil), attemptMemory)
 	s.attempt.units = allowance
 	c.work += s.work - before
 	s.work = before // no part of the slot's work
