@@ -17,6 +17,7 @@ const (
 	replyUnknown     = "-UNKNOWNRESULT the outcome is open\r\n"
 	replyNoLeader    = "-CLUSTERDOWN no leader\r\n"
 	replyNotExecuted = "-TRYAGAIN the command was not executed\r\n"
+	replyLowDisk     = "-MISCONF the disks are low\r\n" // noRoom with the code that diskvd gives it
 	replyLost        = "-ERR this read was not executed, but a later write may have been\r\n"
 )
 
@@ -24,7 +25,7 @@ const (
 func outcomeOf(r replica.Reply) settle.Outcome {
 	switch r.Outcome {
 	case replica.Done:
-		return outcomeOfReply(r.Data)
+		return outcomeOfReply(r)
 	case replica.Deferred:
 		return settle.SentBack
 	case replica.NotLeader:
@@ -38,12 +39,14 @@ func outcomeOf(r replica.Reply) settle.Outcome {
 	}
 }
 
-func outcomeOfReply(reply []byte) settle.Outcome {
+func outcomeOfReply(r replica.Reply) settle.Outcome {
 	switch {
-	case sentBack(reply):
+	case sentBack(r.Data):
 		return settle.SentBack
-	case verdict.InvitesRetry(relay.Code(reply)):
+	case verdict.InvitesRetry(relay.Code(r.Data)):
 		return settle.Retry
+	case isError(r.Data) && r.Slot == 0:
+		return settle.Refused
 	}
 	return settle.Executed
 }
@@ -51,7 +54,7 @@ func outcomeOfReply(reply []byte) settle.Outcome {
 // replyAfter returns what the client gets for a step that does not repeat its request.
 func replyAfter(step settle.Step, reply []byte) []byte {
 	switch step.Action {
-	case settle.Answer:
+	case settle.Answer, settle.Publish:
 	case settle.AnswerUnknown:
 		reply = []byte(replyUnknown)
 	case settle.AnswerLost:

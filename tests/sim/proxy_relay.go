@@ -216,7 +216,7 @@ func (c *relayed) replyOfMember(r *replica.Replica) []byte {
 	case !r.Serves() || !r.Numbers():
 		return []byte("-CLUSTERDOWN this member does not serve\r\n")
 	case c.Grows && s.dice.chance(0.08):
-		return []byte("-" + noRoom + "\r\n")
+		return []byte(replyLowDisk)
 	case !c.Write && s.dice.chance(readFailures):
 		return []byte(readFailure)
 	case c.prefix.Seq == 0 && relay.IsPlainPop(c.Command.Args[0]):
@@ -249,6 +249,9 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
 	case name == "DISKV.ABORT":
 		l.tx.aborted = true
 		c.own = []byte("-ERR unknown command\r\n")
+	case name == "EXEC" && l.tx == nil:
+		l.s.w.fail("the proxy sends EXEC without MULTI")
+		c.own = []byte("-ERR EXEC without MULTI\r\n")
 	case name == "EXEC" && l.tx.aborted:
 		l.s.w.mark("proxy: transaction aborted behind a failed read")
 		l.tx = nil
@@ -284,11 +287,13 @@ func (c *relayed) Finish(r replica.Reply) {
 	}
 	waited := l.wait != nil
 	l.wait = nil
-	c.result = replica.Reply{Outcome: r.Outcome, Data: bytes.Clone(r.Data)}
+	c.result = replica.Reply{Outcome: r.Outcome, Data: bytes.Clone(r.Data), Slot: r.Slot}
 	switch {
 	case r.Outcome != replica.Done:
 	case len(r.Data) == 0 || waited && kv.StillWaits(r.Data):
 		c.result.Data = []byte(replyNotExecuted)
+	case string(r.Data) == "-"+noRoom+"\r\n":
+		c.result.Data = []byte(replyLowDisk)
 	case sentBack(r.Data):
 		w.mark("proxy: command sent back")
 	case bytes.Contains(r.Data, []byte(relay.CannotHold)):
@@ -352,7 +357,10 @@ func (l *link) finishBatch() {
 // settled describes the outcome of the command to package settle.
 func (c *relayed) settled() settle.Result {
 	result := settle.Result{Kind: settle.Read, Outcome: outcomeOf(c.result)}
-	if c.Write {
+	switch {
+	case c.own != nil:
+		result.Kind = settle.Message // no other outcome affects it either
+	case c.Write:
 		result.Kind = settle.Write
 	}
 	return result
