@@ -101,7 +101,8 @@ func evalSHA(c *command.Call) {
 }
 
 // noteCall protects a known script from eviction, and returns false if that has ended a trial. Only the log can change the order of
-// eviction, so a trial gives way to one logged call when evictions are near. A call that cannot use the log keeps the script at its member.
+// eviction, so a trial gives way to one logged call when evictions are near. A call that cannot use the log leaves that to its
+// member (see [Store.TakeScriptUses]), which keeps a copy meanwhile.
 //
 // Like a penalty, the note is outside the journal: it is no write, and also holds for a call that is undone.
 func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
@@ -116,8 +117,11 @@ func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
 	case s.trial.running && !s.trial.atReplica && s.trial.purpose == forReply && !c.LowDisk:
 		c.Budget.Abandon(errNeedsLog)
 		return false
-	case s.scripting.read.Get(s.programs, called.SHA) == nil:
-		s.scripting.read.Add(s.programs, called)
+	default:
+		s.scripting.noteUse(called.SHA)
+		if s.scripting.read.Get(s.programs, called.SHA) == nil {
+			s.scripting.read.Add(s.programs, called)
+		}
 	}
 	return true
 }
@@ -216,7 +220,11 @@ func scriptExists(c *command.Call) {
 	}
 	c.Out = resp.AppendArray(c.Out, len(c.Args)-2)
 	for _, sha := range c.Args[2:] {
-		c.Yes(storeOf(c).programs.Script(lowerName(sha)) != nil)
+		known := storeOf(c).programs.Script(lowerName(sha))
+		if known != nil && c.Logged {
+			noteCall(c, known) // see Store.TakeScriptUses
+		}
+		c.Yes(known != nil)
 	}
 }
 

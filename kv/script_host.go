@@ -39,8 +39,9 @@ type scripting struct {
 
 	// Read-only scripts leave no trace in the state.
 	read          program.Cache
-	readTime      int64 // their last TIME
-	queryTime     int64 // of the present one, in ns of log time
+	uses          map[string]struct{} // the SHAs of their calls that the log has yet to note
+	readTime      int64               // their last TIME
+	queryTime     int64               // of the present one, in ns of log time
 	readPenalties program.Penalties
 
 	trialPenalties program.Penalties // of scripts whose trials have wasted much work

@@ -1,5 +1,5 @@
 // Package duty reports what the store has done in a round of the event loop: the statistics of inner commands,
-// the log of scripts, and refused commands. It decides nothing.
+// the log of scripts, their uses outside the log, and refused commands. It decides nothing.
 package duty
 
 import (
@@ -16,6 +16,7 @@ type Duties struct {
 	node   *node.Node
 	tally  tally
 	warnAt time.Duration // earliest uptime of the next warning about an overrun
+	usesAt time.Duration // the same for the next report of the uses of scripts
 }
 
 // New returns the duties of a member.
@@ -37,5 +38,6 @@ func (d *Duties) EndRound(r *replica.Replica, now time.Duration) {
 		return
 	}
 	d.logScripts(r)
+	d.reportScriptUses(r, now)
 	d.reportOverruns(r, now)
 }
