@@ -155,6 +155,9 @@ func (s *Store) apply(dst, command []byte) []byte {
 		if audience.IsRefusal(dst[start:]) { // its member repeats it, so no later write may overtake it
 			s.pipeline.replies.full = true
 		}
+		if exceededLimit(dst[start:]) && s.has(release.BoundedLoggedReads) {
+			s.pipeline.replies.full = true
+		}
 		if len(dst) > start && StillWaits(dst[start:]) {
 			s.pipeline.replies.missed(cmd, a.spec)
 		}

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"bytes"
 	"slices"
 
 	"diskv/internal/redis/relay"
@@ -8,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
+	"diskv/shard"
 )
 
 // A rider can fail after the write behind it is in the log. If that write deletes its key, the value is gone. So a member logs
@@ -71,7 +73,7 @@ func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
 }
 
 // MayBeLogged reports whether a read of a pipeline can go through the log at a feature level. An older store sends no read
-// back, so it gets only those that are about as short as GETDEL. It is not meant for embedding.
+// back, so it gets only those whose work follows from the size of their keys. It is not meant for embedding.
 func (p *Prepared) MayBeLogged(level release.Level) bool {
 	rides, narrow := p.MayRide()
 	switch {
@@ -80,7 +82,31 @@ func (p *Prepared) MayBeLogged(level release.Level) bool {
 	case level >= release.BoundedLoggedReads:
 		return true
 	}
-	return narrow && p.spec.Flags&Fast != 0 && p.Values <= 1
+	return narrow && p.spec.Name != "lcs"
+}
+
+// NamedBytes returns the number of keys that a command names, and the size of their values. It is not meant for embedding.
+func (s *Store) NamedBytes(p *Prepared) (keys int, size int64) {
+	p.Footprint(func(key []byte) {
+		keys++
+		if data := s.space.DBs[p.Command.DB].Shards[shard.Of(key)]; data != nil {
+			if it, found := data.Lookup(key); found {
+				size += int64(it.ValueLen())
+			}
+		}
+	})
+	return keys, size
+}
+
+// exceededLimit reports whether a command was undone for a limit that Redis does not have. A script or a transaction may have been
+// meant to read, so from level 0.7 no later write of its count may overtake its error.
+func exceededLimit(reply []byte) bool {
+	if len(reply) == 0 || reply[0] != byte(resp.KindError) {
+		return false
+	}
+	return slices.ContainsFunc([]string{"ERR not executed:", "OOM not executed:", relay.TooLargeToHold}, func(beginning string) bool {
+		return bytes.HasPrefix(reply[1:], []byte(beginning))
+	})
 }
 
 // readsUnnamed reports whether a read may need values that it does not name. No leader can refuse it for a lost one, which would

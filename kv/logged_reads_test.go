@@ -116,9 +116,9 @@ func TestTheReplyToAProxysReadIsHeldOrTheRestIsSentBack(t *testing.T) {
 func TestWhichReadsMayBeLogged(t *testing.T) {
 	for line, from := range map[string]release.Level{
 		"GET k": release.Sixth, "HGET k f": release.Sixth, "LLEN k": release.Sixth,
-		"LRANGE k 0 -1": release.Seventh, "ZUNION 1 k": release.Seventh, "DBSIZE": release.Seventh, "MGET k l": release.Seventh,
-		"DISKV.EXEC k 0 2 GET k": release.Seventh,
-		"RANDOMKEY":              0, "OBJECT ENCODING k": 0, "SCAN 0": 0, "SORT_RO k BY w*": 0,
+		"LRANGE k 0 -1": release.Sixth, "ZUNION 1 k": release.Sixth, "MGET k l": release.Sixth, "DISKV.EXEC k 0 2 GET k": release.Sixth,
+		"DBSIZE": release.Seventh, "LCS k l": release.Seventh,
+		"RANDOMKEY": 0, "OBJECT ENCODING k": 0, "SCAN 0": 0, "SORT_RO k BY w*": 0,
 	} {
 		p, refusal := kv.Prepare(kvtest.Args(t, line))
 		require.Empty(t, refusal, line)

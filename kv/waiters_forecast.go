@@ -55,18 +55,21 @@ func (ws *Waiters) servePush(f push) {
 	}
 }
 
-// HidesPushes reports whether the leader can only guess the elements that the command adds for blocked clients. The later
-// writes of its pipeline then need the mark [Command.Counted], so that the state can correct that guess.
-func (p *Prepared) HidesPushes() bool {
+// MayPush reports whether the command may add elements for blocked clients. The later writes of its pipeline then need the mark
+// [Command.Counted], so that the state can correct the leader's forecast. Even a plain push may fail, or be trimmed by its transaction.
+func (p *Prepared) MayPush() bool {
 	if p.transaction == nil {
-		return p.Write && p.spec != nil && hidesPushes(p.spec, p.Command.Args)
+		return p.Write && p.spec != nil && mayPush(p.spec, p.Command.Args)
 	}
-	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return hidesPushes(c.spec, c.args) })
+	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return mayPush(c.spec, c.args) })
 }
 
-func hidesPushes(s *Spec, args [][]byte) bool {
-	f, _ := otherPush(0, s, args)
-	return f.guessed || s.RunsScript() && s.IsWrite()
+func mayPush(s *Spec, args [][]byte) bool {
+	if s.Flags&command.Feeds != 0 || s.RunsScript() {
+		return s.IsWrite()
+	}
+	_, adds := otherPush(0, s, args)
+	return adds
 }
 
 // appendPushes appends the elements that a command or transaction will probably add.

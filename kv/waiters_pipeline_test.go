@@ -123,13 +123,13 @@ func TestOnlyAPossiblePushCostsAnAttempt(t *testing.T) {
 	require.Zero(t, l.attempts)
 }
 
-func TestWhichWritesHideTheirPushes(t *testing.T) {
+func TestWhichWritesMayPush(t *testing.T) {
 	l := newWaitingLeader(t)
-	for line, hides := range map[string]bool{
+	for line, pushes := range map[string]bool{
 		"RENAME j k": true, "SORT j STORE k": true, pushToKey: true, "DISKV.EXEC k 0 2 GET k 3 COPY j k": true,
-		"SET k v": false, "RPUSH k a": false, "ZINCRBY k 1 a": false, "SORT j": false, "DISKV.EXEC k 0 2 INCR k": false,
+		"SET k v": false, "RPUSH k a": true, "ZINCRBY k 1 a": true, "SORT j": false, "DISKV.EXEC k 0 2 INCR k": false,
 	} {
-		require.Equal(t, hides, new(l.prepare(line)).HidesPushes(), line)
+		require.Equal(t, pushes, new(l.prepare(line)).MayPush(), line)
 	}
 }
 

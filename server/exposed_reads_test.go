@@ -85,6 +85,7 @@ func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
 				{"INCR n", "GET k1", "INCR n", "SET k1 new", "INCR n"},
 				{"INCR n", "MGET k2 k1", "BLPOP k1 0", "INCR n"},
 				{"INCR n", "GET k1", "INCR n", "CLIENT GETNAME", "FLUSHALL", "INCR n"},
+				{"INCR n", "EVAL return(redis.call(ARGV[1],KEYS[1])) 1 k1 GET k", "DEL k1", "INCR n"},
 				{"INCR n", "GET k1", "MULTI", "DEL k1", "EXEC", "INCR n"},
 			} {
 				replies := c.pipeline(lines...)
@@ -97,4 +98,39 @@ func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
 			require.Equal(t, "1", c.do("DEL k1"), "the next pipeline may delete it")
 		})
 	}
+}
+
+func TestNoPipelineDeletesWhatItsScriptHasFailedToRead(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startGroup(t, 1).dial(0)
+		c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end", "0")
+		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100ms"))
+		read := "ZINTERCARD 200" + strings.Repeat(" visitors", 200)
+		for _, lines := range [][]string{
+			{"EVAL return(redis.call(unpack(ARGV))) 1 visitors " + read},
+			{"INCR n", "EVAL return(redis.call(unpack(ARGV))) 1 visitors " + read},
+			{"MULTI", read, "SMEMBERS visitors", "INCR m", "EXEC"},
+		} {
+			replies := c.pipeline(append(lines, "DEL visitors", "INCR other")...)[len(lines)-1:]
+			require.Contains(t, replies[0], "command-time-limit")
+			require.Equal(t, keptUnread, replies[1])
+			require.Regexp(t, `^\d+$`, replies[2], "a write to another key runs")
+			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestAnEarlierLevelLogsTheReadsOfSmallValues(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, inproc.Supporting(release.Sixth))
+		c := g.dial(0)
+		g.requireOneSlot(0, c, "RPUSH l a, LRANGE l 0 -1, DEL l, HSET h f v, HGETALL h, DEL h", `1, ["a"], 1, 1, ["f" "v"], 1`)
+
+		c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', string.rep('v', 40) .. i) end", "0")
+		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100ms"))
+		read := "ZINTERCARD 100" + strings.Repeat(" taken", 100)
+		require.Equal(t, []string{"OK", "30000", "1"}, c.pipeline("RENAME visitors taken", read, "DEL taken"))
+	})
 }

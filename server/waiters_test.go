@@ -37,9 +37,11 @@ func TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen(t *testing.T) {
 		t.Helper()
 		c := g.dial(member)
 		for pipeline, replies := range map[string]string{
-			pushAll + " a b c, LLEN jobs, DEL jobs":                   "7, 1, 1",
-			pushAll + " a b, LLEN jobs, SET other v":                  "7, 0, OK",
-			"MULTI, COPY absent jobs, EXEC, RPUSH jobs a b, DEL jobs": "OK, QUEUED, [0], 2, 0",
+			pushAll + " a b c, LLEN jobs, DEL jobs":                           "7, 1, 1",
+			pushAll + " a b, LLEN jobs, SET other v":                          "7, 0, OK",
+			"MULTI, COPY absent jobs, EXEC, RPUSH jobs a b, DEL jobs":         "OK, QUEUED, [0], 2, 0",
+			"MULTI, RPUSH jobs x y, DEL jobs, EXEC, RPUSH jobs a b, DEL jobs": "OK, QUEUED, QUEUED, [2 1], 2, 0",
+			"SET jobs v, RPUSH jobs x y, DEL jobs, RPUSH jobs a b, DEL jobs":  "OK, -WRONGTYPE Operation against a key holding the wrong kind of value, 1, 2, 0",
 		} {
 			workers := g.blockClients(member, 2, "BLPOP", "jobs", "0")
 			require.Equal(t, replies, c.exchangeAll(pipeline), pipeline)

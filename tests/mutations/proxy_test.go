@@ -98,7 +98,7 @@ var ofProxy = []mutation{
 		"case c.Kind == Proxy:", "case c.Kind == Proxy && !MUTANT:",
 		sidecar, "TestARelayEndsWithAnOpenOutcome"},
 	{"a later round changes the key of a failed read", "internal/redis/proxy/unread.go",
-		"if !isRead || ", "if MUTANT || !isRead || ",
+		"; !lost {", "; !lost || MUTANT {",
 		"internal/redis/proxy", "TestNoLaterRoundChangesTheKeyOfAFailedRead"},
 	{"a stopping proxy drops the reply to a move", "internal/redis/proxy/stopping.go",
 		"case !cmd.write || !cmd.mayHaveRun():", "case !cmd.write || !cmd.mayHaveRun() || MUTANT:",

@@ -18,7 +18,7 @@ var ofWaiters = []mutation{
 		"ok && y.Yields(command) {", "ok && y.Yields(command) && !MUTANT {",
 		"server", "TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen"},
 	{"the writes behind a guess cannot be sent back", "kv/waiters_forecast.go",
-		"return f.guessed || s.RunsScript()", "return f.guessed && !MUTANT || s.RunsScript()",
+		"	return adds\n}", "	return adds && !MUTANT\n}",
 		"server", "TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen"},
 	{"a lagging leader takes writes before its workers", "kv/waiters_precedence.go",
 		"ws.Lags != nil && ws.Lags() {", "ws.Lags != nil && ws.Lags() && !MUTANT {",

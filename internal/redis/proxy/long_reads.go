@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 )
 
 // A read between two writes has a number, and so runs in the log. If it takes long there, the store sends it back with
@@ -16,8 +17,9 @@ import (
 // resumption is the state of a link after a long read.
 type resumption struct {
 	skipped int  // commands of the round that have had their refusal; 0: the round goes on
-	due     bool // the member refuses all commands until one resumes
+	resumed bool // a command has resumed since the last long read, or since the link began
 	// most bounds the commands of the next round; 0: no bound. Otherwise each long read would send the whole rest of its pipeline again.
+	// It falls at most by half, because a read may only have come before the receipts that make space for its reply.
 	most int
 }
 
@@ -25,6 +27,16 @@ type resumption struct {
 const leastRound = 8
 
 var replyLongRead = resp.AppendError(nil, relay.LongRead)
+
+// resumes returns whether the next command gets [relay.Prefix.Resumes], and notes that.
+func (c *Conn) resumes() bool {
+	r := &c.link.resumption
+	if r.resumed || !c.link.relays || r.most == 0 && c.members.Level() < release.BoundedLoggedReads {
+		return false
+	}
+	r.resumed = true
+	return true
+}
 
 // limit returns the most commands of the next round.
 func (r *resumption) limit() int {
@@ -67,7 +79,7 @@ func (c *Conn) skip(reply []byte) {
 		return
 	}
 	answered := len(c.roles) - c.sent
-	*r = resumption{due: true, most: min(max(2*answered, leastRound), maxRound)}
+	*r = resumption{most: min(max(2*answered, len(c.roles)/2, leastRound), maxRound)}
 	for _, cmd := range c.queue[:c.sent] {
 		c.release(cmd)
 	}

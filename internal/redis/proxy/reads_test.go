@@ -36,7 +36,7 @@ func TestARoundBehindALongReadIsShort(t *testing.T) {
 	c := seeded(t, "INCR a"+strings.Repeat(", GET k, INCR k", 20))
 	c.answer("(DISKV.OP[^;]*;? ?){41}", ":1", strings.Repeat(longRead+"\r\n", 40))
 	c.answer("DISKV.RESUME GET k", "$1\r\nv")
-	c.answer("(DISKV.OP[^;]*; ){7}GET k")
+	c.answer("(DISKV.OP[^;]*; ){19}GET k")
 }
 
 func TestALongReadBeforeASettingNeedsANewLink(t *testing.T) {

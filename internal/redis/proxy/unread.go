@@ -36,10 +36,14 @@ func (f footprint) Footprint(visit func(key []byte)) (named bool) {
 // noteRead takes the reply that a command of the queue gets.
 func (c *Conn) noteRead(cmd *command, reply []byte) {
 	isRead := cmd.traits.Read || cmd.traits.Query || cmd.verb == exec && !cmd.write && !cmd.aborts
-	if !isRead || !settle.LosesRead(reply) {
+	if lost := isRead && settle.LosesRead(reply) || settle.FailsLikeARead(reply); !lost {
 		return
 	}
-	c.unread.keys.Add(footprint{c.Catalog, cmd.args})
+	if cmd.traits.Script {
+		c.unread.keys.Add(settle.DeclaredKeys(cmd.args))
+	} else {
+		c.unread.keys.Add(footprint{c.Catalog, cmd.args})
+	}
 	c.unread.growing = true
 	c.followInput()
 }

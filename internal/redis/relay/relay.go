@@ -49,8 +49,8 @@ const (
 
 // The largest size of a [Prefix]. A member allows it beyond its limits for a command.
 const (
-	MaxPrefixArgs  = 6
-	MaxPrefixBytes = 128
+	MaxPrefixArgs  = 7
+	MaxPrefixBytes = 144
 )
 
 // maxTicket leaves room for the tickets that follow.
@@ -58,10 +58,10 @@ const maxTicket = 1 << 62
 
 // Prefix precedes the name of a command:
 //
-//	[DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
-//	DISKV.RESUME name argument ...
+//	[DISKV.RESUME] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
-	// Resumes ends the refusals after [LongRead].
+	// Resumes ends the refusals after [LongRead]. From level 0.7 the first write of a relay has it too. That tells the member that the
+	// proxy understands this refusal, and acknowledges the replies to reads. One of release 0.6 does neither.
 	Resumes bool
 
 	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the
@@ -120,7 +120,8 @@ func appendNumber(dst []byte, n int64) []byte {
 // Cut removes the prefix of a command. A malformed one stays, and makes the command unknown.
 func Cut(args [][]byte) (p Prefix, rest [][]byte) {
 	if len(args) > 1 && string(args[0]) == resumeWord {
-		return Prefix{Resumes: true}, args[1:]
+		p.Resumes = true
+		args = args[1:]
 	}
 	if len(args) > 3 && string(args[0]) == waitWord {
 		millis, _ := resp.ParseInt(args[1])

@@ -3,6 +3,8 @@ package settle
 import (
 	"hash/crc32"
 	"slices"
+
+	"diskv/internal/redis/resp"
 )
 
 // Footprint is a command that can list the keys which it may read or change.
@@ -60,4 +62,21 @@ func (u *Unread) MayChange(write Footprint) bool {
 		overlaps = overlaps || found || u.all
 	})
 	return overlaps || !named
+}
+
+// DeclaredKeys is a call of a script, as the [Footprint] of a failed read. If that stood for all keys, one script that is retried
+// would stop each write of a shared connection.
+type DeclaredKeys [][]byte
+
+// Footprint implements [Footprint].
+func (call DeclaredKeys) Footprint(visit func(key []byte)) (named bool) {
+	const firstKey = 3 // behind the command, the script and the number of keys
+	if len(call) <= firstKey {
+		return true
+	}
+	n, _ := resp.ParseInt(call[firstKey-1])
+	for _, key := range call[firstKey:][:min(max(n, 0), int64(len(call)-firstKey))] {
+		visit(key)
+	}
+	return true
 }

@@ -2,6 +2,7 @@ package settle
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,7 +87,7 @@ var lostReads = []string{
 	"OOM ", "IOERR ", "EXECABORT Transaction discarded because of: OOM ",
 	verdict.UnknownResult, verdict.ReplyNotKept, verdict.Misconf, verdict.StaleSeq,
 	"ERR not executed", "ERR this read was not executed", "ERR this command was not executed",
-	"ERR the read was forwarded", "ERR the reply of", "ERR the command was executed, but",
+	"ERR the read was forwarded", "ERR the reply of", "ERR the command was executed, but", relay.TooLargeToHold,
 }
 
 // LosesRead reports whether a reply leaves a read without the data that Redis would have returned. The client of a redirect gets
@@ -102,6 +103,19 @@ func LosesRead(reply []byte) bool {
 		}
 	}
 	return verdict.InvitesRetry(relay.Code(reply))
+}
+
+// limitErrors has the beginnings of the errors of a write that was undone or refused for a reason that Redis does not have.
+var limitErrors = []string{
+	"ERR not executed: the command exceeds", "ERR not executed: this script has exceeded", "ERR not executed: scripts have exceeded",
+	"OOM not executed:", "EXECABORT Transaction discarded because of: OOM not executed:", "IOERR not executed:", relay.TooLargeToHold,
+}
+
+// FailsLikeARead reports whether the reply to a write counts as a failed read. A script, a transaction or GETEX may be the way in
+// which a program fetches a value before it deletes it.
+func FailsLikeARead(reply []byte) bool {
+	text := errorText(reply)
+	return text != "" && slices.ContainsFunc(limitErrors, func(beginning string) bool { return strings.HasPrefix(text, beginning) })
 }
 
 // Note takes an error reply that a caller gets, and returns whether its connection must end.

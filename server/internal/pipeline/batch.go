@@ -219,7 +219,7 @@ func (b *batch) needsCount(req *command.Request, held int) bool {
 		return true
 	case b.pops, req.Command.Counts.Has(audience.Refusable): // it may have to wait, or lack a count of subscribers
 		return true
-	case req.HidesPushes(): // it may owe elements to blocked clients
+	case req.MayPush(): // it may owe elements to blocked clients
 		return true
 	}
 	return req.Grows && b.member.isCache.Load() // it may outrun its evictions

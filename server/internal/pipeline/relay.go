@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"diskv/internal/redis/relay"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -16,13 +17,14 @@ const errWaitSpent = "TRYAGAIN the wait has found nothing, and has used up its n
 func (r *resolver) cutPrefix(args [][]byte) [][]byte {
 	if r.session.Relay {
 		r.prefix, args = relay.Cut(args)
+		r.resumable = r.resumable || r.prefix.Resumes
 	}
 	return args
 }
 
 // number makes a prepared command the operation of a prefix, or returns a refusal. A read with a key becomes a
 // logged command, so that the group keeps its reply.
-func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
+func (r *resolver) number(req *command.Request, prefix *relay.Prefix) (refusal string) {
 	if prefix == nil || prefix.Seq == 0 {
 		return ""
 	}
@@ -35,6 +37,9 @@ func number(req *command.Request, prefix *relay.Prefix) (refusal string) {
 	}
 	req.Command.Session, req.Command.Seq = id, prefix.Seq
 	req.Command.Owner = kv.OwnedByProxy
+	if !req.Write && !r.resumable && r.member.Router.View().Level >= release.BoundedLoggedReads {
+		req.Command.Owner = kv.OwnedByUser // the store would hold its reply for a receipt that never comes
+	}
 	req.Write = true
 	return ""
 }

@@ -18,8 +18,9 @@ import (
 // resolver turns the arguments of one client into commands. Pollers use it, so it never blocks.
 type resolver struct {
 	client
-	forecast *idlewrite.Forecast
-	prefix   relay.Prefix // of the client's present command
+	forecast  *idlewrite.Forecast
+	prefix    relay.Prefix // of the client's present command
+	resumable bool         // the client has sent [relay.Prefix.Resumes]
 }
 
 // resolveInput is resolve for a command that the client has sent itself.
@@ -57,7 +58,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	case cmd.Refusal == "":
 		cmd.Refusal = r.prepare(cmd)
 		if cmd.Refusal == "" {
-			cmd.Refusal = number(req, prefix)
+			cmd.Refusal = r.number(req, prefix)
 		}
 	}
 	refusal := r.session.Sign(&req.Prepared, by)

@@ -42,8 +42,14 @@ func (s *stop) note(reply []byte) {
 
 // noteRequest follows note if the error answers a request.
 func (s *stop) noteRequest(req *command.Request, reply []byte) {
-	if req.OnlyReads() {
-		s.NoteRead(&req.Prepared, reply, s.member.Node.Uptime())
+	switch now := s.member.Node.Uptime(); {
+	case req.OnlyReads():
+		s.NoteRead(&req.Prepared, reply, now)
+	case !settle.FailsLikeARead(reply):
+	case req.Spec != nil && req.Spec.RunsScript():
+		s.NoteRead(settle.DeclaredKeys(req.Command.Args), reply, now)
+	default:
+		s.NoteRead(&req.Prepared, reply, now)
 	}
 }
 

@@ -80,9 +80,21 @@ func TestAMemberRefusesARelayBehindALongReadUntilItResumes(t *testing.T) {
 		for _, address := range r.Addrs {
 			a, first := beginRelay(r.t, address)
 			_, second := beginRelay(r.t, address)
-			require.Equal(r.t, refused+refused, a.do(first+"1 "+longRead+";"+second+"1 DEL visitors"))
+			require.Equal(r.t, refused+refused, a.do("DISKV.RESUME "+first+"1 "+longRead+";"+second+"1 DEL visitors"))
 			require.Equal(r.t, refused+refused, a.do(second+"2 DEL visitors; PUBLISH c m"))
 			a.check("DISKV.RESUME "+longRead+";"+second+"3 DEL nothing", ":30000 :0")
+		}
+	})
+}
+
+func TestTheGroupHoldsNoReadOfAProxyThatSendsNoReceiptForIt(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("SETRANGE document 100000 x", ":100001")
+		for _, c := range []struct{ prefix, held string }{{"", "mem_held_replies:0\r"}, {"DISKV.RESUME ", "mem_held_replies:100"}} {
+			a, first := beginRelay(r.t, r.Addrs[0])
+			_, second := beginRelay(r.t, r.Addrs[0])
+			require.Greater(r.t, len(a.do(c.prefix+first+"1 GET document;"+second+"1 DEL other")), 100_000)
+			require.Contains(r.t, a.do("INFO memory"), c.held)
 		}
 	})
 }
