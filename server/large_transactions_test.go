@@ -21,16 +21,16 @@ func TestALargeTransactionGivesUpItsQueueForItsEncoding(t *testing.T) {
 		for first, reply := range map[string]string{
 			"MULTI": "[OK OK OK OK]", "WATCH other, MULTI": "[OK OK OK OK]", "MULTI, PING": "[PONG OK OK OK OK]",
 		} {
+			before := heldHeap()
 			for command := range strings.SplitSeq(first, ", ") {
 				c.do(command)
 			}
 			for i := range 4 {
 				require.Equal(t, "QUEUED", c.args("SET", fmt.Sprint(i), value))
 			}
-			queued := heldHeap()
 			require.NoError(t, c.SendRaw("EXEC\r\n", 1))
 			time.Sleep(time.Millisecond) // half of its first fsync
-			require.Less(t, heldHeap()-queued, int64(3*len(value)), first)
+			require.Less(t, heldHeap()-before, int64((4+3)*len(value)), first)
 			require.Equal(t, reply, c.next())
 		}
 	})

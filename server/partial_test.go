@@ -37,7 +37,7 @@ func TestClientsThatDoNotFinish(t *testing.T) {
 		require.Equal(t, "OK", c.do("SET small v"))
 		sending.Wait()
 		require.Less(t, liveHeap()-before, int64(64<<20), "200 clients have sent 200 MiB")
-		require.Positive(t, number(t, c.text("INFO stats"), "evicted_clients"))
+		require.Eventually(t, func() bool { return number(t, c.text("INFO stats"), "evicted_clients") > 0 }, patience, 100*time.Millisecond)
 		require.Equal(t, "OK", c.args("SET", "k", value))
 	})
 }

@@ -361,7 +361,7 @@ func TestSubscriptionsAreBounded(t *testing.T) {
 		require.Contains(t, c.do("PSUBSCRIBE "+strings.Repeat("*", 1025)), "1024 bytes at most")
 		require.Contains(t, c.do("SUBSCRIBE "+strings.Repeat("a", 70_000)), "exceeds maximum")
 		long := strings.Repeat("x", 60<<10)
-		for i := range 5 {
+		for i := range 15 {
 			require.Contains(t, c.do(fmt.Sprint("SUBSCRIBE ", i, long)), "subscribe")
 		}
 		require.Contains(t, c.do("SUBSCRIBE b"+long), "-OOM")

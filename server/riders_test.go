@@ -527,10 +527,10 @@ func TestUnreadLargeReadsCostNoPop(t *testing.T) {
 func TestAPartEndsWithItsPlaces(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0) // one client gets 128 places
+		c := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 32 << 20 }).dial(0) // one client gets 192 places
 		c.do("SET k v")
 		before := c.infoNumber("slot_commit")
-		require.Equal(t, slices.Repeat([]string{"OK", `"v"`}, 400), c.pipeline(slices.Repeat([]string{"SET other v", "GET k"}, 400)...))
-		require.GreaterOrEqual(t, c.infoNumber("slot_commit")-before, 4.0)
+		require.Equal(t, slices.Repeat([]string{"OK", `"v"`}, 500), c.pipeline(slices.Repeat([]string{"SET other v", "GET k"}, 500)...))
+		require.GreaterOrEqual(t, c.infoNumber("slot_commit")-before, 3.0)
 	})
 }

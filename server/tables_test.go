@@ -5,16 +5,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/state/sizing"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
 
-// Each table that clients can grow ends at its share of a small member.
+// Each table that clients can grow ends at its ceiling in a small member.
 func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 	t.Parallel()
 	const memory = 128 << 20
@@ -24,46 +22,18 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 			t.Helper()
 			c, target := g.dial(0), g.dial(0)
 			require.Equal(t, "OK", c.do("CLIENT TRACKING ON REDIRECT "+target.do("CLIENT ID")))
-			for i := range 400 {
+			for i := range 800 {
 				c.args("EXISTS", long(i, 32<<10))
 			}
-			require.InDelta(t, memory/16/(32<<10), number(t, c.text("INFO stats"), "tracking_total_keys"), 10)
+			require.InDelta(t, memory/8/(32<<10), number(t, c.text("INFO stats"), "tracking_total_keys"), 20)
 		},
 		"subscriptions": func(t *testing.T, g *group) {
 			t.Helper()
 			c, taken := g.dial(0), 0
-			for taken < 100 && !strings.Contains(c.args("SUBSCRIBE", long(taken, 32<<10)), "OOM the subscriptions") {
+			for taken < 200 && !strings.Contains(c.args("SUBSCRIBE", long(taken, 32<<10)), "OOM the subscriptions") {
 				taken++
 			}
-			require.InDelta(t, memory/32/(3*32<<10), taken, 2)
-		},
-		"open transactions": func(t *testing.T, g *group) {
-			t.Helper()
-			queue := func() (*conn, string) {
-				c := g.dial(0)
-				require.Equal(t, "OK", c.do("MULTI"))
-				return c, c.args("SET", "k", long(0, 3<<20))
-			}
-			var open []*conn
-			for range 6 {
-				c, reply := queue()
-				require.Equal(t, "QUEUED", reply)
-				open = append(open, c)
-			}
-			refused, reply := queue()
-			require.Contains(t, reply, "OOM the open transactions")
-			require.Contains(t, refused.do("EXEC"), "EXECABORT")
-			for _, command := range []string{"MULTI", "SET small v"} {
-				refused.do(command)
-			}
-			require.Contains(t, refused.do("EXEC"), "OK")
-			for i, end := range []string{"EXEC", "DISCARD", "RESET", "QUIT"} {
-				open[i].do(end)
-				require.Eventually(t, func() bool {
-					_, reply := queue()
-					return reply == "QUEUED"
-				}, patience, 100*time.Millisecond, end)
-			}
+			require.InDelta(t, memory/12/(3*32<<10), taken, 2)
 		},
 		"watched keys": func(t *testing.T, g *group) {
 			t.Helper()
@@ -71,7 +41,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 			for taken < 400 && !strings.Contains(c.args("WATCH", long(taken, 32<<10)), "OOM the watched keys") {
 				taken++
 			}
-			require.InDelta(t, sizing.Spare(memory, 0)/10/(2*32<<10), taken, 2)
+			require.InDelta(t, memory/10/(2*32<<10), taken, 2)
 			require.Contains(t, other.args("WATCH", long(0, 32<<10)), "OOM the watched keys")
 			require.Equal(t, "OK", other.do("WATCH short"))
 			c.do("UNWATCH")
@@ -85,7 +55,7 @@ func TestTablesOfClientsEndAtTheirShare(t *testing.T) {
 				require.Less(t, queued, 100_000)
 				reply = c.pipeline(slices.Repeat([]string{"SET k v"}, 500)...)[499]
 			}
-			require.Contains(t, reply, "OOM the transaction does not fit")
+			require.Contains(t, reply, "a transaction can have 8912896 bytes at most")
 		},
 		"the backlog of replicas": func(t *testing.T, g *group) {
 			t.Helper()

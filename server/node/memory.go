@@ -91,8 +91,6 @@ func (n *Node) reportMemory(r *replica.Replica) {
 	case now.short && !was.short && !n.dataIsHeavy(r):
 		n.logger.Warn("a member has too little memory for the data, and the group evicts nothing for its sake: give it more --max-memory, or lower maxmemory",
 			"used", used, "room", room, "limit", limit)
-	case byHeap && used < room/8: // too little data for a measurement
-		n.logger.Info("a small member needs over half of its --max-memory for its work, which lowers the data limit", "from", was.room, "to", room)
 	case byHeap:
 		n.logger.Info("the data takes more memory than it counts, which lowers the data limit", "from", was.room, "to", room, "used", used)
 	case room < was.room && !now.short:

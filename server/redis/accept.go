@@ -40,7 +40,7 @@ func (srv *Server) Accept(socket net.Conn) {
 
 // OpenSentinel returns the function that takes over the connections of --sentinel-listen.
 func (srv *Server) OpenSentinel() (accept func(net.Conn)) {
-	at := port{commands: srv.handlers.SentinelTable(), broker: pubsub.NewBroker(srv.opts.MaxMemoryBytes), sentinel: true}
+	at := port{commands: srv.handlers.SentinelTable(), broker: pubsub.NewBroker(srv.opts.MaxMemoryBytes, srv.memory), sentinel: true}
 	view := srv.router.View()
 	srv.background.Go(func() { srv.cluster.AnnounceViews(at.broker, view, srv.pool.Closed()) })
 	srv.background.Go(func() { srv.cluster.AnnounceFailures(at.broker, srv.pool.Closed()) })
@@ -55,7 +55,7 @@ func (srv *Server) accept(socket net.Conn, at port) {
 // greet reads the first byte of a connection. It passes a member to the transport, and
 // serves a client.
 func (srv *Server) greet(socket net.Conn, at port) {
-	most := min(srv.settings.MaxClients.Load(), srv.node.Reserve().MaxClients())
+	most := min(srv.settings.MaxClients.Load(), srv.memory.MaxClients())
 	crowded := srv.metrics.Clients.Load() > most
 	patience := time.Duration(srv.settings.IdleTimeout.Load()) * time.Second
 	if crowded {

@@ -33,6 +33,7 @@ import (
 	"diskv/server/internal/duty"
 	"diskv/server/internal/handlers"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/pipeline"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/replicas"
@@ -40,6 +41,7 @@ import (
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/internal/tracer"
+	"diskv/server/lobby"
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -52,6 +54,7 @@ type Server struct {
 	router   *route.Router
 	cluster  *cluster.Member
 	metrics  *monitor.Metrics
+	memory   *mempool.Pool
 	commands *handlers.Table
 
 	// What each of the four parts shares among all connections.
@@ -90,9 +93,10 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	o := n.Options()
 	srv := &Server{
 		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics, shutdowns: make(chan net.Conn, 1),
-		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), broker: pubsub.NewBroker(o.MaxMemoryBytes),
+		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), memory: n.Reserve().Pool(),
 		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command.Command{}))),
 	}
+	srv.broker = pubsub.NewBroker(o.MaxMemoryBytes, srv.memory)
 	srv.openServices()
 	if err := srv.openPool(); err != nil {
 		return nil, err
@@ -128,6 +132,9 @@ func (srv *Server) openServices() {
 	srv.metrics.Info = srv.admin.Info
 }
 
+// The connections without a login get --max-memory divided by lobbyShare, and at least the memory for about 500 logins at the same time.
+const lobbyShare, leastLobby = 16, 32 << 20
+
 func (srv *Server) openPool() (err error) {
 	o := srv.opts
 	srv.settings.Unprotected.Store(o.Unprotected)
@@ -138,14 +145,14 @@ func (srv *Server) openPool() (err error) {
 	}
 	least := srv.limits.At(release.First).Reader()
 	env := conn.Env{
-		Loop: srv.node, Options: o, Settings: srv.settings, Memory: srv.node.Reserve(),
+		Loop: srv.node, Options: o, Settings: srv.settings, Memory: srv.memory, Lobby: lobby.New(max(o.MaxMemoryBytes/lobbyShare, leastLobby)),
 		Traffic: &srv.traffic, Sockets: &srv.metrics.Clients, Unsent: &srv.metrics.UnsentBytes, SlowClients: &srv.metrics.SlowClients,
 		Reader: resp.Options{
 			MaxBulk: least.Bulk, MaxCommand: least.Command, MaxArgs: least.Args,
 			Raised: func() resp.Limits { return srv.limits.Now().Reader() },
 		},
 	}
-	srv.pool, err = conn.NewPool(env, func(used func() int64, least int64) conn.Account { return srv.node.Reserve().Open(used, least) })
+	srv.pool, err = conn.NewPool(env)
 	return err
 }
 
@@ -159,11 +166,10 @@ func (srv *Server) openParts() error {
 	if err != nil {
 		return err
 	}
-	srv.node.Reserve().Open(srv.broker.Bytes, 0) // the broker has a fixed limit, but the other accounts must leave it that memory
 	srv.realm = session.NewRealm(session.Env{
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
+		Memory: srv.memory,
 	})
-	srv.limitQueues(&srv.realm.Queues)
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
@@ -182,29 +188,15 @@ func (srv *Server) openParts() error {
 	return nil
 }
 
-// The limits of accounts in a full member, in bytes.
-const (
-	leastTracked = 4 << 20
-	leastQueued  = 16 << 20
-	leastWatched = 1 << 20
-)
-
-// watchShare is the divisor of the spare memory for watched keys. Connections, subscriptions and tracking need the rest.
-const watchShare = 10
-
-// limitQueues bounds the open transactions. Where the data leaves little, those beside the one that grows get half of leastQueued.
-func (srv *Server) limitQueues(queues *session.Queues) {
-	free := srv.node.Reserve()
-	account := free.Open(queues.Bytes, leastQueued/2)
-	queues.Limit = func() int64 { return max(account.Limit(), min(free.Spare()/2, leastQueued)) }
-	queues.Most = func() int64 { return max(free.Spare()/2, leastQueued) } // EXEC copies a transaction
-	queues.MostWatched = func() int64 { return max(free.Spare()/watchShare, leastWatched) }
+// limitOf returns the changing limit of a kind of memory.
+func (srv *Server) limitOf(k mempool.Kind) func() int64 {
+	return func() int64 { return srv.memory.Limit(k) }
 }
 
-// openTracking returns the table of tracked keys. It is full for ever, so it leaves half of its limit to the users that come and go.
-func (srv *Server) openTracking() (table *tracking.Table) {
-	account := srv.node.Reserve().Open(func() int64 { return table.Bytes() }, 2*leastTracked)
-	return tracking.NewTable(&srv.settings.TrackedKeys, func() int64 { return account.Limit() / 2 }, &srv.tracked)
+func (srv *Server) openTracking() *tracking.Table {
+	table := tracking.NewTable(&srv.settings.TrackedKeys, srv.limitOf(mempool.Tracking), &srv.tracked)
+	srv.memory.Watch(mempool.Tracking, table.Bytes)
+	return table
 }
 
 // BeginRound runs on the event loop, before it takes new batches.

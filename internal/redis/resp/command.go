@@ -94,6 +94,7 @@ type CommandReader struct {
 	args    []span   // arguments in buf
 	spilled [][]byte // arguments outside buf
 	growing []byte   // the large argument in progress
+	paid    int64    // see SetPaid
 	inline  [][]byte // the arguments of an inline command
 
 	lending bool     // see Lend
@@ -186,7 +187,8 @@ func (c *CommandReader) Forecast() int64 {
 		announced++
 		missing--
 	}
-	return c.size + c.size/max(announced, 1)*missing
+	const mostAhead = 256 << 10 // beyond a doubling; one long argument says little about thousands of others
+	return c.size + min(c.size/max(announced, 1)*missing, max(c.size, mostAhead))
 }
 
 // advance parses the buffered bytes until it finds a command or an error.
@@ -537,6 +539,9 @@ func (c *CommandReader) fillLarge(src io.Reader) error {
 		c.consume()
 	}
 	if missing := c.bulk - int64(len(c.growing)); missing > 0 {
+		if len(c.growing) == cap(c.growing) && c.size <= c.paid {
+			c.growing = append(make([]byte, 0, c.bulk), c.growing...)
+		}
 		var err error
 		c.growing, err = readMore(src, c.growing, c.bulk)
 		if err != nil {

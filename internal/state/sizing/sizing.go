@@ -104,14 +104,17 @@ func Reserve(maxMemory, data int64) int64 {
 	return max(maxMemory-data-min(base+maxMemory/garbageShare, maxMemory/4), 0)
 }
 
-// Spare returns the memory that the data really leaves to clients. In a small member that is less than the [Reserve], on which the
-// logged commands of earlier levels depend. Below [LeastHeld] it sets no bound.
+// Spare returns the memory that the data leaves to a logged command. In a small member that is less than the [Reserve], on which
+// those of earlier levels depend. Below [LeastHeld] it sets no bound.
 func Spare(maxMemory, data int64) int64 {
 	if maxMemory < LeastHeld {
 		return math.MaxInt64
 	}
 	return max(maxMemory-data-leastBase, 0)
 }
+
+// ForDataAndClients returns the most memory that the process leaves to both. A member measures whether it is less.
+func ForDataAndClients(maxMemory int64) int64 { return maxMemory - min(leastBase, maxMemory/4) }
 
 // Piece returns the length of the pieces of a large command, where most is that of a large member. A command that passes through
 // the log at once has about a dozen copies at the leader. For 4 MiB, a small member that is full has no memory for them.

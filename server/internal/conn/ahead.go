@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/server/internal/mempool"
 )
 
 // While the goroutine of a connection waits, a second one may read the input into a backlog. There are two reasons.
@@ -50,7 +51,7 @@ func (in *Input) keepAhead(b []byte) {
 		in.ahead.drop(b)
 		return
 	}
-	if in.spools && !in.pool.partial.spare() {
+	if in.spools && !in.pool.MayReadAhead() {
 		in.spools = in.ahead.spool(b)
 		if in.spools {
 			return
@@ -61,11 +62,13 @@ func (in *Input) keepAhead(b []byte) {
 
 // hasSpace reports whether keepAhead can take more input, even if the client has a backlog.
 func (in *Input) hasSpace() bool {
-	return in.ahead.dropped > 0 || in.pool.partial.spare() || in.spools && !in.exceedsLimit(in.ahead.size())
+	return in.ahead.dropped > 0 || in.pool.MayReadAhead() || in.spools && !in.exceedsLimit(in.ahead.size())
 }
 
-// spare reports whether there is memory for reading ahead. The other half stays for commands that can complete.
-func (p *partialCommands) spare() bool { return p.total.Load() < p.limit()/2 }
+// MayReadAhead reports whether there is memory for reading ahead. The other half stays for the commands of slow senders.
+func (p *Pool) MayReadAhead() bool {
+	return p.Memory.Used(mempool.Backlog) < p.Memory.Limit(mempool.Backlog)/2
+}
 
 // readAhead reads commands into the backlog while a write waits for the client, until stop is called.
 func (in *Input) readAhead() (stop func()) {
@@ -146,7 +149,7 @@ func (c *Conn) refuseDropped() {
 // WatchEnd calls ended when the client is [Conn.Gone], when the pool stops, or at the latest in stop. A client
 // is disconnected if it sends more meanwhile than the member can keep.
 func (in *Input) WatchEnd(ended func()) (stop func()) {
-	in.ticket.end()
+	in.conn.endCommand() // the command counts among the blocked ones
 	in.spools = true
 	return in.watch(in.admitAhead, ended)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/server/internal/mempool"
 	"diskv/tests/bubble"
 )
 
@@ -66,8 +67,8 @@ func TestPipelineBehindAWaitOutlastsALackOfMemory(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		watching, sent := make(chan struct{}), make(chan struct{})
 		p := connect(t, func(c *Conn) {
-			c.pool.partial.total.Add(testAccount)
-			defer c.pool.partial.total.Add(-testAccount)
+			c.pool.Memory.Add(mempool.Backlog, testAccount)
+			defer c.pool.Memory.Add(mempool.Backlog, -testAccount)
 			defer c.In.WatchEnd(func() {})()
 			close(watching)
 			<-sent

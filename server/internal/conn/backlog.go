@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+
+	"diskv/server/internal/mempool"
 )
 
 var errCut = errors.New("this command was not executed, because its pipeline exceeds client-query-buffer-limit or the member's free memory " +
@@ -18,7 +20,7 @@ const commandStart = "\r\n*"
 type backlog struct {
 	parts    []backlogPart
 	inMemory atomic.Int64  // bytes
-	account  *atomic.Int64 // of all clients' input, in which inMemory counts
+	memory   *mempool.Pool // counts inMemory
 	spooled  spoolQueue
 
 	// dropped is the number of commands that have arrived since the member has given up; 0: it has not.
@@ -94,7 +96,7 @@ func (l *backlog) Read(b []byte) (n int, err error) {
 
 func (l *backlog) count(bytes int) {
 	l.inMemory.Add(int64(bytes))
-	l.account.Add(int64(bytes))
+	l.memory.Add(mempool.Backlog, int64(bytes))
 }
 
 func (l *backlog) clear() {

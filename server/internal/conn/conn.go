@@ -75,8 +75,7 @@ type Conn struct {
 	socket  net.Conn
 	raw     host.Socket
 
-	batchShare int64 // of Pool.batches
-	roomShare  int64 // the same for the room of its replies
+	charge charge
 
 	polling        *polling
 	pollableRounds int  // rounds since the last one that a poller could not have served
@@ -113,8 +112,8 @@ func (p *Pool) NewConn(socket net.Conn, first []byte) *Conn {
 	c.Out.pushes.Owner = &c.Out
 
 	c.In = Input{conn: c, pool: p, timed: true} // the wait for the first bytes may have left a deadline
-	c.In.ticket.pool = p
-	c.In.ahead.account = &p.partial.total
+	c.charge.account = p.Memory.Open()
+	c.In.ahead.memory = p.Memory
 	c.In.ahead.spooled.spool = &p.spool
 	c.In.reader = resp.NewCommandReader(&c.In, p.Reader)
 	_ = c.In.reader.Fill(bytes.NewReader(first))
@@ -164,7 +163,8 @@ func (c *Conn) Serve() {
 		c.Out.TakePushes()
 		c.service.Do()
 		c.taken = false
-		if c.Out.Mark() >= FlushBytes || !c.OwnsBatch(c.Out.Len()) {
+		c.endCommand()
+		if c.Out.Mark() >= FlushBytes || !c.Owns(c.Out.Len()) {
 			if !c.Out.Flush() {
 				return
 			}
@@ -186,7 +186,8 @@ func (c *Conn) Serve() {
 // Release frees the memory of a connection after Serve. The caller closes the socket.
 func (c *Conn) Release() {
 	c.pool.relays.remove(c)
-	c.In.close()
+	c.In.ahead.clear()
+	c.endCommand()
 	c.EndBatch()
 	c.Out.SetUnsent(0)
 	c.Out.pushes.Close()

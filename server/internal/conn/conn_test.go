@@ -16,8 +16,10 @@ import (
 	"diskv/internal/redis/push"
 	"diskv/replica"
 	"diskv/server/config"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
+	"diskv/server/lobby"
 	"diskv/server/node"
 	"diskv/tests/bubble"
 )
@@ -105,13 +107,8 @@ func (e *echo) Traits() Traits  { return Traits{} }
 func (e *echo) YieldToReply()   {}
 func (e *echo) Quit()           {}
 
-// testAccount is the limit of each account of memory.
+// testAccount is the ceiling of most kinds of memory.
 const testAccount = 8 << 20
-
-type fixedAccount int64
-
-func (a fixedAccount) Limit() int64 { return int64(a) }
-func (a fixedAccount) Most() int64  { return int64(a) }
 
 // testMinFree is the free space below which the disk is low.
 const testMinFree = 1 << 20
@@ -129,29 +126,22 @@ func connect(t *testing.T, call func(*Conn)) *peer {
 	return join(t, startPool(t), call)
 }
 
-type freeMemory struct {
-	spare   int64
-	pressed bool
-}
-
-func (m freeMemory) Spare() int64  { return m.spare }
-func (m freeMemory) Pressed() bool { return m.pressed }
-
 func startPool(t *testing.T) *Pool {
 	t.Helper()
 	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
 	require.NoError(t, o.Complete())
 	loop := &fakeLoop{started: time.Now()}
 	pool, err := NewPool(Env{
-		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic), Memory: freeMemory{spare: 1 << 30},
+		Loop: loop, Options: o, Settings: settings.New(), Traffic: new(stats.Traffic), Memory: mempool.New(8*testAccount, 1<<30),
 		Sockets: new(atomic.Int64), Unsent: new(atomic.Int64), SlowClients: new(atomic.Int64),
-	}, func(func() int64, int64) Account { return fixedAccount(testAccount) })
+		Lobby: lobby.New(testAccount),
+	})
 	require.NoError(t, err)
 	loop.pool = pool
 	go pool.Sweep(func() {})
 	t.Cleanup(func() {
 		pool.Close()
-		require.Zero(t, pool.partial.total.Load()+pool.partial.queued.Load()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
+		require.Zero(t, pool.Memory.Total()+pool.Unsent.Load()+pool.Owed()+pool.pushed.Bytes()+pool.spool.bytes.Load(), "memory of a client that is gone")
 	})
 	return pool
 }

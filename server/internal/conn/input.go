@@ -9,70 +9,20 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
-	"diskv/internal/state/sizing"
-	"diskv/replica"
 	"diskv/server/internal/settings"
 	"diskv/server/node"
 )
 
-// partialCommands bounds the memory of commands and transactions that have arrived only
-// in part.
-//
-// Above the limit, only one client at a time may go on with a large command. So that
-// command completes and frees its memory. Small commands always pass. A client that keeps
-// such memory for partialTime loses its connection, unless there is progress: of its own long
-// command, or of the turns that it waits for.
-type partialCommands struct {
-	limit     func() int64
-	split     int64         // the result of splitBytes
-	total     atomic.Int64  // bytes, of all clients
-	queued    atomic.Int64  // the part of total in open transactions
-	overdraft chan struct{} // holds an element while a client reads above the limit
-	next      chan struct{} // the same while a client is the first that waits; the others keep their order
-
-	progress  atomicptr.To[time.Time] // of the clients with the overdraft; nil: none yet
-	executing atomic.Bool             // that command is complete, and waits for its reply
-}
-
-// open gives the input its account. least and usual are the least limits of this member and of a large one. Open transactions get
-// the difference in addition. They have a limit of their own, and may stay for long, which above this limit would cost their connections.
-// In a member that is nearly full, those above split get nothing, like a single command of their size. Their copies need that memory.
-func (p *partialCommands) open(open Accounts, least, usual int64) {
-	account := open(p.total.Load, least)
-	p.limit = func() int64 { return account.Limit() + min(p.queued.Load(), usual-least) }
-	p.overdraft, p.next = make(chan struct{}, 1), make(chan struct{}, 1)
-}
-
-// movedAt returns the last time at which the client with the overdraft has made progress.
-func (p *partialCommands) movedAt() time.Time {
-	if p.executing.Load() {
-		return time.Now()
-	}
-	return *cmp.Or(atomicptr.Load(&p.progress), new(time.Time))
-}
-
 const (
-	partialTime = 5 * time.Second
-	// A command counts above countedCommand bytes, and may wait above largeCommand.
+	// countedCommand is the memory up to which the input of a client counts as a part of its connection.
 	countedCommand = 16 << 10
-	largeCommand   = 80 << 10
-	// gatheredCommand is the size up to which a command that has arrived joins a batch without being counted.
-	gatheredCommand = 256 << 10
-	// progressBytes of a command above largeCommand count as progress.
-	progressBytes = 1 << 20
+	// lookAgain is the time after which a connection that waits for bytes or for memory looks at its limits again.
+	lookAgain = 250 * time.Millisecond
 )
 
-// splitBytes returns the size above which a command goes through the log in pieces. While it is under way, its member has
-// up to three copies: the encoding, the pieces in the state, and the new value. So such a command
-// keeps its turn in [partialCommands] until its execution has ended.
-func splitBytes(maxMemory int64) int64 {
-	return replica.WindowPieces * int64(sizing.Piece(maxMemory, replica.DefaultPieceBytes))
-}
-
-var errEvicted = errors.New("incomplete commands take too much memory (--max-memory), and this one was not executed: connect again")
+// errLookAgain ends a read after that time.
+var errLookAgain = errors.New("no bytes have arrived")
 
 var errQueryBuffer = errors.New("the command exceeds client-query-buffer-limit, and was not executed")
 
@@ -81,18 +31,14 @@ type Input struct {
 	conn               *Conn
 	pool               *Pool
 	reader             *resp.CommandReader
-	queued, queuedArgs int          // memory of the commands of an open transaction, and the bytes of their arguments
-	timed              bool         // a deadline is set
-	held               atomic.Int64 // this client's part of partialCommands.total
-	heldQueued         int          // its part of partialCommands.queued
-	since              time.Time    // start of the current command's part in held; zero: none
-	fresh              int          // bytes of a long command since its last progress
-	filled             bool         // the last read has got all the bytes that it could take
-	overdrawn          bool         // this client has the overdraft
-	places             int          // that it has taken in the gate
-	ticket             ticket
+	queued, queuedArgs int           // memory of the commands of an open transaction, and the bytes of their arguments
+	timed              bool          // a deadline is set
+	held               atomic.Int64  // memory of the partial command and the transaction, if above countedCommand
+	filled             bool          // the last read has got all the bytes that it could take
+	silence            time.Duration // of the reads in a row that have ended with errLookAgain
+	arrival            arrival
 
-	ahead    backlog     // its memory counts in partialCommands.total
+	ahead    backlog
 	spools   bool        // the client has stalled, so the input that lacks memory goes to the spool
 	watching bool        // WatchEnd reads the socket
 	ended    atomic.Bool // it has found the end
@@ -102,50 +48,116 @@ type Input struct {
 	timeouts timeouts
 }
 
-// Read reads from the connection. It sets the deadline before it checks stopping, and
-// the server sets stopping before it changes the deadlines. So no client misses a stop.
+// readCommand waits for the next command, or for the error in its place.
+func (in *Input) readCommand() ([][]byte, error) {
+	for !in.reader.Ready() {
+		in.reader.SetBuffer(in.conn.bufferBytes())
+		if err := in.admit(); err != nil {
+			return nil, err
+		}
+		in.reader.SetPaid(in.conn.charge.command)
+		if err := in.reader.Fill(in); err != nil && !errors.Is(err, errLookAgain) {
+			return nil, err
+		}
+	}
+	in.arrival = arrival{}
+	return in.reader.ReadCommand()
+}
+
+// admit checks the limits before a read, and waits until the client may read more.
+func (in *Input) admit() error {
+	in.showHeld()
+	if in.exceedsLimit(0) {
+		return in.refuseOversized()
+	}
+	if size := in.expected(); size > 0 {
+		return in.pay(size)
+	}
+	in.conn.endCommand() // the reader may have skipped one
+	return nil
+}
+
+// expected returns the probable size of the partial command, and at least its memory after the next read. It is 0 for a short one.
+func (in *Input) expected() int64 {
+	forecast, held, buffer := in.reader.Forecast(), int64(in.reader.Held()), int64(in.conn.bufferBytes())
+	if max(forecast, held) <= buffer {
+		return 0
+	}
+	return max(forecast, held) + buffer
+}
+
+func (in *Input) showHeld() {
+	held := int64(in.reader.Held() + in.queued)
+	if held <= countedCommand {
+		held = 0
+	}
+	if held != in.held.Load() {
+		in.held.Store(held)
+	}
+}
+
+func (in *Input) refuseOversized() error {
+	in.pool.Traffic.OversizedInputs.Add(1)
+	return errQueryBuffer
+}
+
+// Read reads from the backlog, or else from the connection.
 func (in *Input) Read(b []byte) (int, error) {
-	var due time.Time
 	if in.reader.Partial() {
 		in.conn.DelayPolling()
-		if patience := in.patience(); patience > 0 {
-			due = time.Now().Add(patience)
-		}
 	}
-	for {
-		if err := in.admit(); err != nil {
+	if in.ahead.pending() && !in.pool.stopping.Load() {
+		in.filled = true // the socket is unknown
+		n, err := in.ahead.Read(b)
+		in.arrival.note(n)
+		return n, err
+	}
+	in.spools = false
+	return in.receive(b)
+}
+
+// receive reads from the connection. It sets the deadline before it checks stopping, and
+// the server sets stopping before it changes the deadlines. So no client misses a stop.
+func (in *Input) receive(b []byte) (int, error) {
+	deadline, looksAgain := in.deadline()
+	if in.timed || !deadline.IsZero() {
+		if err := in.conn.socket.SetReadDeadline(deadline); err != nil {
 			return 0, err
 		}
-		deadline := due
-		if in.held.Load() > 0 && (due.IsZero() || time.Until(due) > time.Second) {
-			deadline = time.Now().Add(time.Second) // to look at the limit again
-		}
-		if in.timed || !deadline.IsZero() {
-			if err := in.conn.socket.SetReadDeadline(deadline); err != nil {
-				return 0, err
-			}
-			in.timed = !deadline.IsZero()
-		}
-		if in.pool.stopping.Load() {
-			return 0, node.ErrStopped
-		}
-		if in.ahead.pending() {
-			in.filled = true // the socket is unknown
-			return in.ahead.Read(b)
-		}
-		in.spools = false
-		in.buffered.Store(int64(in.reader.Buffered()))
-		in.reading.Store(true)
-		n, err := in.conn.socket.Read(b)
-		in.reading.Store(false)
-		in.buffered.Store(0)
-		if deadline.Equal(due) || !errors.Is(err, os.ErrDeadlineExceeded) {
-			in.filled = n == len(b)
-			in.conn.countRead(n)
-			in.recordProgress(n)
-			return n, err
-		}
+		in.timed = !deadline.IsZero()
 	}
+	if in.pool.stopping.Load() {
+		return 0, node.ErrStopped
+	}
+	in.buffered.Store(int64(in.reader.Buffered()))
+	in.reading.Store(true)
+	n, err := in.conn.socket.Read(b)
+	in.reading.Store(false)
+	in.buffered.Store(0)
+	if looksAgain && errors.Is(err, os.ErrDeadlineExceeded) {
+		in.silence += lookAgain
+		return 0, errLookAgain
+	}
+	in.silence = 0
+	in.filled = n == len(b)
+	in.conn.countRead(n)
+	in.arrival.note(n)
+	return n, err
+}
+
+// deadline returns the end of the next read, or zero for none. looksAgain means that the client has further time.
+func (in *Input) deadline() (_ time.Time, looksAgain bool) {
+	if !in.reader.Partial() {
+		return time.Time{}, false
+	}
+	patience := in.patience()
+	switch left := patience - in.silence; {
+	case !in.arrival.begun.IsZero() && (patience == 0 || left > lookAgain):
+		return time.Now().Add(lookAgain), true
+	case patience > 0:
+		return time.Now().Add(left), false
+	}
+	return time.Time{}, false
 }
 
 // patience returns the longest silence in the middle of a command, or 0 if only the setting timeout limits it.
@@ -154,24 +166,6 @@ func (in *Input) patience() time.Duration {
 		return in.pool.Options.CommandTimeout
 	}
 	return cmp.Or(in.pool.Options.CommandTimeout, settings.LoginTimeout)
-}
-
-// Large reports whether the present command or transaction is above splitBytes.
-func (in *Input) Large() bool { return in.held.Load() > in.pool.partial.split }
-
-// recordProgress gives a long command more time while its bytes keep arriving.
-func (in *Input) recordProgress(n int) {
-	if in.held.Load() <= largeCommand {
-		return
-	}
-	in.fresh += n
-	if in.fresh < progressBytes {
-		return
-	}
-	in.fresh, in.since = 0, time.Now()
-	if in.overdrawn {
-		atomicptr.Store(&in.pool.partial.progress, new(in.since))
-	}
 }
 
 // Arrives waits for bytes for a time, and reports whether any have come.
@@ -195,115 +189,6 @@ func (in *Input) drain() {
 	}
 	if in.conn.socket.SetReadDeadline(time.Now().Add(patience)) == nil {
 		_, _ = io.CopyN(io.Discard, in.conn.socket, most)
-	}
-}
-
-// close frees the memory of a client that is gone.
-func (in *Input) close() {
-	in.ahead.clear()
-	in.Release()
-}
-
-// admit counts the client's memory, and waits until the client may read more.
-func (in *Input) admit() error {
-	all := &in.pool.partial
-	held := int64(in.reader.Held() + in.queued)
-	if held <= countedCommand {
-		in.Release()
-		return nil
-	}
-	if in.exceedsLimit(0) {
-		in.pool.Traffic.OversizedInputs.Add(1)
-		return errQueryBuffer
-	}
-	all.total.Add(held - in.held.Swap(held))
-	in.holdQueued(in.queued)
-	if in.since.IsZero() {
-		in.since = time.Now()
-	}
-	isNext := false
-	defer func() {
-		if isNext {
-			<-all.next
-		}
-	}()
-	for all.total.Load() > all.limit() && !in.pool.stopping.Load() {
-		if moved := all.movedAt(); !in.overdrawn && held > largeCommand && moved.After(in.since) {
-			in.since = moved
-		}
-		switch {
-		case time.Since(in.since) > partialTime:
-			in.Release()
-			in.pool.Traffic.Evicted.Add(1)
-			return errEvicted
-		case in.overdrawn || held <= largeCommand:
-			return nil
-		case !isNext:
-			all.next <- struct{}{}
-			isNext = true
-			continue
-		}
-		select {
-		case all.overdraft <- struct{}{}:
-			in.overdrawn = true
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-	if isNext && !in.overdrawn { // its buffer will double. Otherwise all who wait would see the same free memory
-		all.total.Add(held)
-		in.held.Add(held)
-	}
-	return nil
-}
-
-// EndTurn lets another client read above the limit, after a whole command or transaction. Its memory counts until the next read.
-func (in *Input) EndTurn() {
-	if in.overdrawn {
-		atomicptr.Store(&in.pool.partial.progress, new(time.Now()))
-	}
-	in.giveUpTurn()
-}
-
-// giveUpTurn ends a turn, which is no progress unless its command is complete.
-func (in *Input) giveUpTurn() {
-	in.since = time.Time{}
-	if !in.overdrawn {
-		return
-	}
-	all := &in.pool.partial
-	if all.executing.Load() {
-		atomicptr.Store(&all.progress, new(time.Now()))
-		all.executing.Store(false)
-	}
-	in.overdrawn = false
-	<-all.overdraft
-}
-
-// Release removes the client from the account.
-func (in *Input) Release() {
-	in.leaveGate()
-	if in.held.Load() != 0 {
-		in.pool.partial.total.Add(-in.held.Swap(0))
-		in.holdQueued(0)
-		in.giveUpTurn()
-	}
-}
-
-// roomyValues is the spare memory from which large transactions get more than commands, in values of the largest size.
-const roomyValues = 5
-
-func (in *Input) holdQueued(bytes int) {
-	if p := in.pool; in.Large() && p.Memory.Spare() < roomyValues*int64(p.Options.ValueLimit(release.Current)) {
-		bytes = 0
-	}
-	in.pool.partial.queued.Add(int64(bytes - in.heldQueued))
-	in.heldQueued = bytes
-}
-
-// KeepTurn tells the waiting clients that a large command is complete, and is being executed.
-func (in *Input) KeepTurn() {
-	if in.overdrawn {
-		in.pool.partial.executing.Store(true)
 	}
 }
 
@@ -354,17 +239,11 @@ func (in *Input) Farewell(err error) string {
 // gather reads on in a pipeline that is longer than the client's buffer, so that its writes
 // share one fsync. It takes only bytes that have arrived, and reports whether there were any.
 func (in *Input) gather() bool {
-	// Only [Input.Read] counts large commands.
-	if !in.MayHaveMore() || in.reader.Held()+in.queued > gatheredCommand {
+	if !in.MayHaveMore() || in.exceedsLimit(0) || in.pool.stopping.Load() {
 		return false
 	}
-	if in.exceedsLimit(0) || in.pool.stopping.Load() {
+	if paid := in.conn.TryCharge(in.expected()); !paid {
 		return false
-	}
-	if bytes := in.reader.Forecast(); in.needsTicket(bytes) {
-		if admitted := in.ticket.try(bytes); !admitted {
-			return false
-		}
 	}
 	in.conn.DelayPolling()
 	if in.ahead.pending() { // the next ordinary read meets an error again

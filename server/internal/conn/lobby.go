@@ -7,13 +7,6 @@ import (
 	"diskv/server/transport"
 )
 
-const (
-	// lobbyShare is the divisor of --max-memory for the connections without a login.
-	lobbyShare = 16
-	// minLobbyMemory allows about 500 logins at the same time.
-	minLobbyMemory = 32 << 20
-)
-
 // LeaveLobby frees a connection from the limits of unauthenticated ones.
 func LeaveLobby(conn net.Conn) {
 	if s, ok := transport.Socket(conn).(*lobby.Conn); ok {
@@ -25,7 +18,7 @@ func LeaveLobby(conn net.Conn) {
 // out clients and members. Some stay, because they may be logging in. The caller holds mu.
 func (p *Pool) makeRoom() {
 	for most := int(p.Settings.MaxClients.Load()); len(p.conns) >= most; {
-		socket := p.lobby.Displace(min(Crowd, most) / 2)
+		socket := p.Lobby.Displace(min(Crowd, most) / 2)
 		if socket == nil {
 			return
 		}

@@ -113,8 +113,7 @@ func (o *Output) send(kept int) bool {
 		o.StageOwed()
 	}
 	if !sent {
-		c.In.leaveGate()
-		c.In.ticket.end()
+		c.charge.account.Yield()
 		c.DelayPolling()
 		if c.loggedIn { // an unauthenticated client gets no more memory
 			defer c.In.readAhead()()

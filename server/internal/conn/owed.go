@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/state/sizing"
+	"diskv/server/internal/mempool"
 )
 
 // A client can repeat a read after a lost connection, but not a pop. So the member must know which connections it owes the reply of
@@ -126,7 +126,7 @@ func (p *Pool) WrittenOff() int64 {
 }
 
 // mostStuck returns the bytes of stuck replies that the member can hold.
-func (p *Pool) mostStuck() int64 { return max(p.Overflow(), p.replies.Most()) }
+func (p *Pool) mostStuck() int64 { return max(p.Overflow(), p.Memory.Most(mempool.Replies)) }
 
 // replyCopies is the memory of a write's large reply on its way into the output, in multiples of its size.
 const replyCopies = 3
@@ -134,11 +134,7 @@ const replyCopies = 3
 // Overflows reports whether the unsent replies leave no memory for those of further writes. Waiting does not free the stuck ones, so
 // they count only as far as the free memory cannot hold them.
 func (p *Pool) Overflows() bool {
-	overflow := p.Overflow()
-	if memory := p.Options.MaxMemoryBytes; memory >= sizing.LeastHeld { // a small member that is full has no such slack
-		overflow -= max(overflowSlack-memory/smallSlackShare, 0)
-		overflow = min(overflow, max(p.Memory.Spare()/replyCopies, p.UnsentLimit()))
-	}
+	overflow := min(p.Overflow(), max(p.Memory.Free()/replyCopies, p.UnsentLimit()))
 	held := min(p.stuck.Load(), p.Owed(), p.mostStuck()-overflow)
 	return p.Unsent.Load()-held > overflow
 }

@@ -38,7 +38,7 @@ func TestRepliesOverflowEarlierInAFullMember(t *testing.T) {
 		pool.Unsent.Store(2 * testAccount)
 		defer pool.Unsent.Store(0)
 		require.False(t, pool.Overflows())
-		pool.Memory = freeMemory{spare: 2 * testAccount}
+		pool.Memory.Resize(2*testAccount, 0)
 		require.True(t, pool.Overflows())
 		pool.Unsent.Store(testAccount)
 		require.False(t, pool.Overflows(), "reads may take that much")

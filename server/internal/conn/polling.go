@@ -100,8 +100,7 @@ func (c *Conn) pollable() bool {
 
 // poll lets a poller serve the client for as long as it can.
 func (c *Conn) poll() {
-	c.In.Release()
-	c.In.ticket.end()
+	c.In.showHeld()
 	c.Out.LockWriter()
 	c.polling.handOver()
 	c.DelayPolling()
@@ -195,7 +194,7 @@ func (l *polling) advance() owner {
 
 // sendEarly sends the replies so far, if a crowd of clients cannot keep so many during the next batch.
 func (l *polling) sendEarly() {
-	if out := &l.conn.Out; !l.conn.OwnsBatch(out.Len()) {
+	if out := &l.conn.Out; !l.conn.Owns(out.Len()) {
 		if sent := out.trySend(); sent {
 			out.endLoan()
 		}

@@ -12,11 +12,10 @@ import (
 
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/internal/sys/vfs"
 	"diskv/server/config"
-	"diskv/server/internal/limits"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/lobby"
@@ -41,19 +40,14 @@ type Loop interface {
 	MinFreeDisk() int64
 }
 
-// Memory is what the data leaves free. Package reserve describes the methods.
-type Memory interface {
-	Spare() int64
-	Pressed() bool
-}
-
 // Env is all that connections know of their member.
 type Env struct {
 	Loop     Loop
 	Options  *config.Options
 	Settings *settings.Values
 	Reader   resp.Options // the limits of a command
-	Memory   Memory
+	Memory   *mempool.Pool
+	Lobby    *lobby.Lobby // has the connections without a login
 
 	Traffic     *stats.Traffic
 	Sockets     *atomic.Int64 // open ones
@@ -65,20 +59,14 @@ type Env struct {
 type Pool struct {
 	Env
 	pollers pollers
-	lobby   *lobby.Lobby
 	opened  atomic.Uint64
 
 	dismissed dismissals
 	relays    relays
 
-	replies    Account      // counts Unsent
-	batches    atomic.Int64 // the shares of large batches; see batches.go
-	ownBatch   atomic.Int64 // the bytes of a batch that need no share
+	own        atomic.Int64 // the bytes that each connection owns; see charge.go
 	owed       atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go
 	stuck      atomic.Int64 // the part of owed of stalled clients, at the last sweep
-	partial    partialCommands
-	gate       gate // of complete large writes
-	admission  gate // of the tickets
 	spool      spool
 	pushed     *push.Memory
 	congested  atomic.Bool
@@ -92,39 +80,13 @@ type Pool struct {
 	closed   chan struct{}
 }
 
-// Accounts opens an account of memory that gets at least some bytes.
-type Accounts func(used func() int64, least int64) Account
-
-// Account has the changing limits of one kind of memory; see package reserve.
-type Account interface {
-	Limit() int64
-	Most() int64
-}
-
-// leastUnsent is the limit for unsent replies in a full member, in bytes.
-const leastUnsent = 8 << 20
-
 // NewPool returns a pool without connections.
-func NewPool(env Env, open Accounts) (*Pool, error) {
+func NewPool(env Env) (*Pool, error) {
 	p := &Pool{Env: env, conns: make(map[net.Conn]*Conn), congestion: make(chan struct{}, 1), closed: make(chan struct{})}
-	o := env.Options
-	values := 4 * int64(o.ValueLimit(release.First))
-	p.lobby = lobby.New(max(o.MaxMemoryBytes/lobbyShare, minLobbyMemory))
-	p.replies = open(env.Unsent.Load, min(leastUnsent, o.MaxMemoryBytes/8))
-	p.divideBatches()
-	open(p.batches.Load, 0) // the other accounts must leave them their memory
-	p.spool = spool{fs: cmp.Or(o.FS, vfs.OS), dir: o.Dir, minFree: env.Loop.MinFreeDisk}
-	usualPartial := values + 4*limits.CommandOverhead
-	leastPartial, leastPushed := usualPartial, values
-	if o.MaxMemoryBytes >= sizing.LeastHeld { // it must hold its limit, and a single command or message passes anyway
-		leastPartial, leastPushed = min(leastPartial, o.MaxMemoryBytes/12), min(leastPushed, o.MaxMemoryBytes/8)
-	}
-	p.gate = newGate(o.MaxMemoryBytes)
-	p.admission = newGate(o.MaxMemoryBytes)
-	open(func() int64 { return max(p.gate.copies(), p.admission.copies()) }, 0) // a write may be behind both
-	p.partial.split = splitBytes(o.MaxMemoryBytes)
-	p.partial.open(open, leastPartial, usualPartial)
-	p.pushed = push.NewMemory(open(func() int64 { return p.pushed.Bytes() }, leastPushed).Limit)
+	p.divideOwn()
+	p.spool = spool{fs: cmp.Or(env.Options.FS, vfs.OS), dir: env.Options.Dir, minFree: env.Loop.MinFreeDisk}
+	p.pushed = push.NewMemory(func() int64 { return p.Memory.Limit(mempool.Messages) })
+	p.Memory.Watch(mempool.Messages, p.pushed.Bytes)
 	for range pollerCount() {
 		next, err := newPoller(env.Loop)
 		if err != nil {
@@ -147,11 +109,10 @@ func (p *Pool) Accept(socket net.Conn, needsLogin bool, serve func(net.Conn)) {
 		return
 	}
 	if needsLogin {
-		socket = p.lobby.Enter(socket)
+		socket = p.Lobby.Enter(socket)
 	}
 	p.conns[socket] = nil
-	p.Sockets.Add(1)
-	p.divideBatches()
+	p.countSockets()
 	p.serving.Go(func() {
 		serve(socket)
 		p.mu.Lock()
@@ -175,8 +136,14 @@ func (p *Pool) register(c *Conn) {
 // dropSocket frees the place of a socket, if it still has one. The caller holds mu.
 func (p *Pool) dropSocket(socket net.Conn) {
 	delete(p.conns, socket)
-	p.Sockets.Store(int64(len(p.conns)))
-	p.divideBatches()
+	p.countSockets()
+}
+
+// countSockets follows a change of conns. The caller holds mu.
+func (p *Pool) countSockets() {
+	open := int64(len(p.conns))
+	p.Memory.Add(mempool.Connections, (open-p.Sockets.Swap(open))*mempool.ConnectionBytes)
+	p.divideOwn()
 }
 
 // all returns the served clients, the oldest first.

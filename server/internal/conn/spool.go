@@ -2,6 +2,7 @@ package conn
 
 import (
 	"errors"
+	"io"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -11,8 +12,9 @@ import (
 )
 
 // Some bytes can neither stay in memory nor be dropped: the commands of a client that reads only when it has sent them all
-// (ahead.go), and the replies of executed writes whose client is slow (staged.go). They wait in the spool, a file without
-// a name in the data directory. All connections share it, so it needs one descriptor. It exists only while it holds bytes.
+// (ahead.go), commands and open transactions that lack memory (stalled.go), and the replies of executed writes whose client is slow
+// (staged.go). They wait in the spool, a file without a name in the data directory. All connections share it, so it needs one
+// descriptor. It exists only while it holds bytes.
 
 const (
 	// spoolName exists between the creation of the file and its removal. The data directory ignores hidden files.
@@ -179,4 +181,26 @@ func (q *spoolQueue) truncate(size int64) {
 func (q *spoolQueue) grow(bytes int64) {
 	q.size.Add(bytes)
 	q.spool.bytes.Add(bytes)
+}
+
+// OpenSpool returns an empty queue of bytes in the spool. A write takes all its bytes or none, and Close frees the unread ones.
+func (c *Conn) OpenSpool() io.ReadWriteCloser { return &spoolQueue{spool: &c.pool.spool} }
+
+func (q *spoolQueue) Write(b []byte) (int, error) {
+	if err := q.push(b); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}
+
+func (q *spoolQueue) Read(b []byte) (int, error) {
+	if q.size.Load() == 0 {
+		return 0, io.EOF
+	}
+	return q.pop(b)
+}
+
+func (q *spoolQueue) Close() error {
+	q.truncate(0)
+	return nil
 }

@@ -2,12 +2,12 @@ package conn
 
 import (
 	"math/rand/v2"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/vfs"
+	"diskv/server/internal/mempool"
 	"diskv/tests/seed"
 )
 
@@ -83,7 +83,7 @@ func TestTheSpoolHasNoNameAndLeavesALowDiskAlone(t *testing.T) {
 }
 
 func TestABacklogKeepsItsOrderAndCountsDroppedCommands(t *testing.T) {
-	l := backlog{account: new(atomic.Int64)}
+	l := backlog{memory: mempool.New(0, 0)}
 	l.spooled.spool, _ = newSpool(t, 1)
 	l.keep([]byte("a"))
 	require.True(t, l.spool([]byte("b")))
@@ -101,5 +101,5 @@ func TestABacklogKeepsItsOrderAndCountsDroppedCommands(t *testing.T) {
 	}
 	_, err := l.Read(buf)
 	require.ErrorIs(t, err, errCut)
-	require.Zero(t, l.size()+l.account.Load())
+	require.Zero(t, l.size()+l.memory.Total())
 }

@@ -18,8 +18,8 @@ func (c *Conn) Stream() *Stream {
 
 // ReadCommand returns the next command, after [Conn.Serve] has ended.
 func (s *Stream) ReadCommand() ([][]byte, error) {
-	defer s.conn.In.EndTurn()
-	return s.conn.In.reader.ReadCommand()
+	defer s.conn.endCommand()
+	return s.conn.In.readCommand()
 }
 
 // Write sends bytes without a buffer.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/lobby"
 	"diskv/server/node"
@@ -22,13 +23,10 @@ const (
 )
 
 // UnsentLimit returns the memory for the unsent replies of all clients.
-func (p *Pool) UnsentLimit() int64 { return p.replies.Limit() }
+func (p *Pool) UnsentLimit() int64 { return p.Memory.Limit(mempool.Replies) }
 
 // overflowSlack is the part of [Pool.Overflow] that does not depend on --max-memory.
 const overflowSlack = 32 << 20
-
-// smallSlackShare is the divisor of --max-memory that bounds that part for a congestion.
-const smallSlackShare = 32
 
 // Overflow returns the bytes of unsent replies above which those of writes congest the member at the latest.
 func (p *Pool) Overflow() int64 { return 2*p.UnsentLimit() + overflowSlack }
@@ -66,7 +64,7 @@ func (p *Pool) Sweep(eachSecond func()) {
 			p.closeSlow(p.Loop.Uptime(), false)
 			p.evictClients()
 			p.closeTimedOut()
-			p.divideBatches()
+			p.divideOwn()
 			eachSecond()
 		case <-p.pushed.Tightened():
 			p.closeBacklogged()

@@ -34,7 +34,6 @@ type batch struct {
 	screened bool              // the disk was low at its first request
 	mixed    bool              // it has had requests of several kinds
 	pops     bool              // all its requests are blocking pops; see pops.go
-	popBytes int64             // its part of Member.heldPops
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages batchKind
 	level    release.Level // of the group at its first request
@@ -69,7 +68,6 @@ type batch struct {
 	longBytes  int64      // of its long reads
 	window     replyWindow
 	starvedAt  time.Duration    // uptime since which its large reads lack memory; 0: they do not
-	places     int              // of the riders of the present part; see rider_places.go
 	replica    *replica.Replica // that has the present part of writes
 	refunds    *refunds         // of the pops of the present part with an unknown result; nil: none
 }
@@ -118,6 +116,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	held, onlyPops := b.charge(req, kind)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
+		b.conn.BeginBatch(b.memoryWith(req, size))
 		b.rewrites = false
 		_, b.screened = b.member.Node.LowDisk()
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
@@ -187,7 +186,7 @@ const requestBytes, wordBytes = 768, 64
 
 // memoryWith returns the memory of the batch with a further request of some size.
 func (b *batch) memoryWith(req *command.Request, size int) int {
-	return b.bytes + size + b.expected + b.probableReply(req) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
+	return conn.Copies*(b.bytes+size) + max(b.expected+b.probableReply(req), cap(b.replies)) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
 }
 
 // probableReply returns the bytes that the reply to a read will probably take without counting as unsent. A crowd may
@@ -197,13 +196,13 @@ func (b *batch) probableReply(req *command.Request) int {
 	switch {
 	case req.Write:
 		return 0
-	case !b.hasRead && !b.conn.OwnsBatch(4*unknownReply):
+	case !b.hasRead && !b.conn.Owns(4*unknownReply):
 		return unknownReply
 	}
 	return b.usualReply
 }
 
-// forRequests returns the part of the memory that needs a share of [conn.Conn.GrowBatch].
+// forRequests returns the memory that a batch needs for reusing this one, without the room for replies.
 func (m *batchMemory) forRequests() int {
 	return cap(m.reqs)*requestBytes + cap(m.commands) + m.riderKeys.bytes()
 }
@@ -237,7 +236,7 @@ func (b *batch) begin(kind batchKind) {
 	}
 }
 
-// takeSpare reuses the memory of an earlier batch. A long list of requests needs its share, however few of them the batch will have.
+// takeSpare reuses the memory of an earlier batch. A long list of requests counts, however few of them the batch will have.
 func (b *batch) takeSpare() {
 	spare, ok := spareMemory.Get().(*batchMemory)
 	if !ok {
@@ -247,7 +246,7 @@ func (b *batch) takeSpare() {
 		return
 	}
 	b.batchMemory = *spare
-	if !b.conn.TakeRoom(cap(b.replies)) {
+	if !b.conn.HasPlenty(cap(b.replies)) {
 		b.replies = nil
 	}
 }
@@ -311,7 +310,7 @@ func (b *batch) reset() {
 	// The next batch probably needs as much room as this one.
 	most := max(b.mostBytes, b.replyBytes)
 	if need := most + most/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
-		if room := min(max(need, 2*cap(b.replies)), maxRoom); b.conn.TakeRoom(room) {
+		if room := min(max(need, 2*cap(b.replies)), maxRoom); b.conn.HasPlenty(room) {
 			b.replies = make([]byte, 0, room)
 		}
 	}
@@ -326,11 +325,7 @@ func (b *batch) reset() {
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
-	if b.pops {
-		b.member.heldPops.Add(-b.popBytes)
-		b.popBytes = 0
-		b.pops = false
-	}
+	b.pops = false
 	b.messages = 0
 	b.refused = 0
 	b.riderKeys.keys = b.riderKeys.keys[:0]
@@ -338,7 +333,7 @@ func (b *batch) reset() {
 	b.starvedAt = 0
 	b.allow.Room = nil
 	large := cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies
-	if large || !b.conn.OwnsBatch(b.forRequests()+cap(b.replies)) {
+	if large || !b.conn.Owns(b.forRequests()+cap(b.replies)) {
 		spareMemory.Put(new(b.batchMemory))
 		b.batchMemory = batchMemory{}
 	}
@@ -387,9 +382,7 @@ func (b *batch) submit(r *replica.Replica) {
 	if b.kind == writes {
 		b.awaited++
 		b.restamp(part)
-		b.takePlaces(part)
 		b.openWindow(part)
-		b.allow.Bytes += b.places * placeBytes / 2
 		b.submitWrites(r, part)
 		return
 	}
@@ -435,7 +428,6 @@ func (b *batch) finishOne(slot paxos.Slot) {
 func (b *batch) wake(slot paxos.Slot) {
 	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
 	b.closeWindow()
-	b.freePlaces()
 	if b.kind <= staleReads && b.submitted > 0 {
 		b.hasRead = true
 		b.usualReply = b.replyBytes / b.submitted

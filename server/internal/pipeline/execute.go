@@ -142,9 +142,6 @@ func (e *executor) enqueue(req *command.Request, kind batchKind) {
 			e.rejectStopped(req, refusal)
 			return
 		}
-		if req.Spec == command.Transaction && len(e.batch.reqs) == 0 {
-			e.conn.In.AwaitTicket(req.Command.Size())
-		}
 		if e.add(req, kind) {
 			return
 		}

@@ -4,44 +4,23 @@ import (
 	"fmt"
 
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/command"
 )
 
 // maxWaiting bounds the bytes of a blocking command. The leader attempts it without pieces.
 const maxWaiting = 10 << 20
 
-// needsGate reports whether a command is a write that must wait for memory. The link of a member never waits: two members that
-// forward to each other would both keep their gates shut.
-func (p *Pipeline) needsGate(cmd *command.Command) bool {
-	if !p.conn.In.Crowded() || p.err != nil || p.session.Forwarded || p.session.Queues(cmd) {
-		return false
-	}
-	return cmd.Request.Write && !cmd.Request.Blocks() || cmd.Named == command.Exec
-}
-
-// handleLarge is handle for a large or gated command, or for the EXEC of such a transaction. Until a large one has been executed, no
-// other client may read above the limit of input.
-func (p *Pipeline) handleLarge(cmd *command.Command) {
-	if p.err == nil && p.executor.waits(cmd) {
-		p.conn.In.EndTurn() // the wait may last for ever
-		cmd.Refusal = tooLongToWait(&cmd.Request)
-	} else {
-		p.conn.In.KeepTurn()
-	}
-	if p.gated {
-		p.conn.In.EnterGate()
-	}
-	p.handle(cmd, none)
-	p.executor.finishBatch()
-	p.executor.batch.endCall() // of a command that was refused
-	p.conn.In.Release()
+// isLarge reports whether the present command or transaction goes through the log in pieces. It runs alone, and keeps as few copies as it can.
+func (p *Pipeline) isLarge() bool {
+	return p.conn.CommandBytes() > replica.WindowPieces*int64(p.member.Options.Replica.PieceBytes)
 }
 
 // encodeLarge encodes a large write, and moves its arguments into the encoding. That frees the
 // copy from the socket.
 func (p *Pipeline) encodeLarge(cmd *command.Command) {
 	req := &cmd.Request
-	if !p.conn.In.Large() || cmd.Refusal != "" || !req.Write || req.OnlyReads() || req.Encoded != nil || req.Publishes() {
+	if !p.isLarge() || cmd.Refusal != "" || !req.Write || req.OnlyReads() || req.Encoded != nil || req.Publishes() {
 		return
 	}
 	if req.StampedAt != 0 { // its counts cannot change any more

@@ -21,6 +21,7 @@ import (
 	"diskv/server/internal/conn"
 	"diskv/server/internal/cursors"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/movewait"
 	"diskv/server/internal/pipeline/internal/forecast"
 	"diskv/server/internal/pipeline/internal/sources"
@@ -124,7 +125,6 @@ type Member struct {
 	Shortage ReplicaShortage
 
 	readers    *readers.Pool
-	places     riderPlaces
 	forecast   *forecast.Table
 	noteScript func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	sources    *sources.Cache
@@ -138,33 +138,24 @@ type Member struct {
 	// Only the event loop uses these.
 	unsent    unsentReplies
 	programs  programWatch
-	waiting   *reserve.Account // of the dispatcher
-	heldWaits []node.Input     // enter when nothing holds them any more
-	heldReads []heldReads      // the oldest first
-	isCache   atomic.Bool      // the group evicts keys; any goroutine may read it
-	heldPops  atomic.Int64     // bytes of the pops in batches, and behind those that wait; any goroutine may use it
+	heldWaits []node.Input // enter when nothing holds them any more
+	heldReads []heldReads  // the oldest first
+	isCache   atomic.Bool  // the group evicts keys; any goroutine may read it
 }
-
-// The limits of accounts in a full member, in bytes.
-const (
-	leastAccount = 8 << 20
-	leastReaders = 32 << 20
-)
 
 // NewMember returns a member without pipelines. Its waits and long reads take their memory from r.
 func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New(), moves: allkeys.NewMoves(env.Router)}
 	m.noteScript = m.forecast.Note
-	m.sources = sources.New(int(min(env.Options.MaxMemoryBytes/sourceShare, maxSources)))
-	r.Open(m.sources.Bytes, 0) // their limit is fixed, but the other accounts must leave them that memory
-	r.Open(m.heldPops.Load, 0) // likewise
+	memory := r.Pool()
+	m.sources = sources.New(int(memory.Limit(mempool.Scripts)))
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
 	m.unsent = unsentReplies{limit: env.Pool.UnsentLimit, overflow: env.Pool.Overflow, batch: batchValues(env.Options)}
-	m.waiting = r.Open(func() int64 { return m.Dispatcher.Waiters.Bytes() }, min(leastAccount, env.Options.MaxMemoryBytes/8))
-	// Long reads never overdraw their limit, so they may have twice as much.
-	reading := r.Open(func() int64 { return m.readers.Working() }, leastReaders)
-	m.readers = readers.New(func() int64 { return 2 * reading.Limit() }, r)
-	m.places = riderPlaces{limit: m.unsent.limit, readers: m.readers}
+	m.readers = readers.New(func() int64 { return memory.Limit(mempool.LongReads) }, r)
+	memory.Watch(mempool.Scripts, m.sources.Bytes)
+	memory.Watch(mempool.Replies, func() int64 { return env.Pool.Unsent.Load() + m.unsent.reserved })
+	memory.Watch(mempool.Blocked, func() int64 { return m.Dispatcher.Waiters.Bytes() })
+	memory.Watch(mempool.LongReads, m.readers.Working)
 	m.Cursors = cursors.New(cursors.Env{Self: paxos.ReplicaID(env.Options.Index), Readers: m.readers, Done: env.Pool.Closed(), Ask: env.Router.AskOnce})
 	return m
 }
@@ -185,7 +176,7 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 		LazyExpiry:    m.Settings.LazyExpiry.Load(),
 		FewReplicas:   m.Shortage.here.Load(),
 		NoRoom:        m.noRoom(),
-		WaiterBytes:   m.waiting.Limit(),
+		WaiterBytes:   m.Pool.Memory.Limit(mempool.Blocked),
 	}
 }
 

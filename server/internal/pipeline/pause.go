@@ -64,7 +64,7 @@ func (c *client) paused(cmd *command.Command) bool {
 	case present.all:
 		return cmd.Spec.Flags&kv.Admin == 0 && (cmd.Handler == "" || cmd.Spec.Group != "server")
 	case cmd.Spec == command.Exec:
-		return slices.ContainsFunc(c.session.Tx.Queue, func(q *command.Command) bool { return q.Request.Write || q.ReadsToWrite() })
+		return c.session.Tx.Has.Write
 	default:
 		return (cmd.Request.Write || cmd.Spec == command.Migrate || cmd.ReadsToWrite()) && !c.session.Queues(cmd)
 	}
@@ -85,14 +85,20 @@ func (c *client) passesPause(cmd *command.Command) (passes bool) {
 	if present := atomicptr.Load(&c.member.pause); present != nil && present.all || c.member.Options.Shardmaster() {
 		return false
 	}
-	all := []*command.Command{new(*cmd)}
-	if cmd.Spec == command.Exec {
-		all = c.session.Tx.Queue
+	all := slices.Values([]*command.Command{new(*cmd)})
+	if tx := &c.session.Tx; cmd.Spec == command.Exec {
+		if !tx.Queue.InMemory() {
+			return false
+		}
+		all = c.queued(tx, c.session.State.DB)
 	}
 	_ = c.member.Node.Do(func(r *replica.Replica) {
-		passes = !slices.ContainsFunc(all, func(q *command.Command) bool {
-			return q.Spec == command.Migrate || q.ReadsToWrite() || q.Request.Write && (q.Handler != "" || node.StoreOf(r).MayWrite(&q.Request.Prepared))
-		})
+		for q := range all {
+			if q.Spec == command.Migrate || q.ReadsToWrite() || q.Request.Write && (q.Handler != "" || node.StoreOf(r).MayWrite(&q.Request.Prepared)) {
+				return
+			}
+		}
+		passes = true
 	})
 	return passes
 }

@@ -53,9 +53,8 @@ type Pipeline struct {
 	log      *recorder
 	handlers Handlers
 
-	next  command.Command // taken, but not yet handled
-	err   error           // the input had this error in place of next
-	gated bool            // next must pass the gate for large writes
+	next command.Command // taken, but not yet handled
+	err  error           // the input had this error in place of next
 }
 
 // Open returns the pipeline of a connection, and attaches it. It needs [Pipeline.Attach] before its first command.
@@ -91,15 +90,11 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
 	p.session.ShowCommand(&p.next)
-	p.gated = p.needsGate(&p.next)
-	if in := &p.conn.In; !p.session.Queues(&p.next) && !in.Large() && !p.gated {
-		in.EndTurn()
-	}
 }
 
 // Try implements [conn.Polled].
 func (p *Pipeline) Try() bool {
-	if p.gated || p.check(&p.next, none) != none {
+	if p.check(&p.next, none) != none {
 		return false
 	}
 	if !p.executor.tryExecute(&p.next.Request) {
@@ -116,10 +111,13 @@ func (p *Pipeline) Do() {
 		p.executor.endPops()
 		cmd.Request.Begun = p.conn.Now() // waiting is no latency
 	}
-	if p.gated || p.conn.In.Large() && !p.session.Queues(cmd) {
-		p.handleLarge(cmd)
-	} else {
-		p.handle(cmd, none)
+	if p.isLarge() && p.err == nil && !p.session.Queues(cmd) && p.executor.waits(cmd) {
+		cmd.Refusal = tooLongToWait(&cmd.Request)
+	}
+	p.handle(cmd, none)
+	if p.isLarge() {
+		p.executor.finishBatch()
+		p.executor.batch.endCall() // of a command that was refused
 	}
 	if m := &p.session.State.Tracking; m.Caching && !p.session.Tx.Open && cmd.Named != command.Client {
 		m.Caching = false // it applied to this command only

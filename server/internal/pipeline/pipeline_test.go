@@ -106,8 +106,7 @@ func newWorld(t *testing.T) *world {
 		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)
-	pool, err := conn.NewPool(conn.Env{Memory: reserve.New(o.MaxMemoryBytes, nil), Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64), Sockets: new(atomic.Int64)},
-		func(used func() int64, least int64) conn.Account { return memory.Open(used, least) })
+	pool, err := conn.NewPool(conn.Env{Memory: memory.Pool(), Loop: stoppedClock{}, Options: o, Settings: env.Settings, Traffic: env.Traffic, Unsent: new(atomic.Int64), Sockets: new(atomic.Int64)})
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	env.Pool = pool
@@ -116,7 +115,7 @@ func newWorld(t *testing.T) *world {
 	_, far := bubble.Connect(t)
 	c := pool.NewConn(far, nil)
 	t.Cleanup(c.Release)
-	realm := session.NewRealm(session.Env{Options: o, Settings: env.Settings, Limits: env.Limits, Users: w, Node: w, Router: w})
+	realm := session.NewRealm(session.Env{Options: o, Settings: env.Settings, Limits: env.Limits, Memory: memory.Pool(), Users: w, Node: w, Router: w})
 	w.Pipeline = NewMember(env, memory).Open(c, realm.Open(c, session.Port{Table: testTable}, false))
 	w.Attach(w)
 	return w

@@ -8,6 +8,7 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/mempool"
 )
 
 // A worker may fetch its jobs with a pipeline of BLPOP. As blocking calls, these would cost an fsync each. So once a pop has
@@ -21,12 +22,8 @@ import (
 //  4. A part takes no further element once its replies have leastBound bytes, and the next part waits until the socket has them.
 //     So a client that reads slowly and loses its connection loses no more elements than with blocking calls.
 
-const (
-	// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.
-	maxPops = 128
-	// popShare is the divisor of --max-memory for the pops of all batches. They stay in memory while an earlier one waits.
-	popShare = 32
-)
+// maxPops bounds a batch of pops, because each wait in its middle logs the rest once more.
+const maxPops = 128
 
 // isPop reports whether a request is a blocking write outside a session.
 func isPop(req *command.Request) bool {
@@ -72,12 +69,7 @@ func (e *executor) addPop(req *command.Request) (added bool) {
 		return false
 	}
 	b.pops = true
-	if added := e.add(req, writes); !added {
-		return false
-	}
-	b.popBytes += popBytes(req)
-	e.member.heldPops.Add(popBytes(req))
-	return true
+	return e.add(req, writes)
 }
 
 // popBytes returns the memory of a request that has been read.
@@ -94,8 +86,8 @@ func (e *executor) executeRest(reqs []command.Request) {
 		}
 	}
 	if bytes > 0 {
-		e.member.heldPops.Add(bytes)
-		defer e.member.heldPops.Add(-bytes)
+		e.member.Pool.Memory.Add(mempool.Backlog, bytes)
+		defer e.member.Pool.Memory.Add(mempool.Backlog, -bytes)
 	}
 	e.executeAgain(reqs)
 }
@@ -117,7 +109,7 @@ func (e *executor) mayBatchPop(req *command.Request) bool {
 	switch {
 	case view.Level < release.CountedReplies || e.session.Forwarded || e.session.Relay:
 		return false
-	case e.member.heldPops.Load() >= e.member.Options.MaxMemoryBytes/popShare:
+	case !e.member.Pool.MayReadAhead(): // the batch stays in memory while one of its pops waits
 		return false
 	case req.Command.Size() > conn.FlushBytes || e.stalled && e.conn.Gone():
 		return false

@@ -82,7 +82,7 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	if _, low := b.member.Node.LowDisk(); low {
 		return n // a long reply could not be staged
 	}
-	places := b.member.places.offer()
+	places := b.member.offeredPlaces()
 	for i := n; i < most; i++ {
 		req := &b.reqs[i]
 		if req.isRider() {

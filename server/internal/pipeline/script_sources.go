@@ -20,9 +20,6 @@ import (
 
 // A command of a plain client may reach a group that lacks its script. Package sources has the reasons.
 
-// sourceShare is the divisor of --max-memory that gives the memory for those scripts, up to maxSources.
-const sourceShare, maxSources = 32, 64 << 20
-
 // withSource has the command that takes the source, for each one that takes a SHA.
 var withSource = map[string]string{"evalsha": "eval", "evalsha_ro": "eval_ro"}
 
@@ -163,11 +160,6 @@ func flushesScripts(args [][]byte) bool {
 	return len(args) > 1 && strings.EqualFold(string(args[0]), "script") && strings.EqualFold(string(args[1]), "flush")
 }
 
-// queuesFlush reports whether a transaction has a SCRIPT FLUSH.
-func queuesFlush(tx *session.Transaction) bool {
-	return slices.ContainsFunc(tx.Queue, func(q *command.Command) bool { return flushesScripts(q.Args) })
-}
-
 // spreadFlush has all members of a cluster forget their scripts, after a client's SCRIPT FLUSH has succeeded.
 func (c *client) spreadFlush(begun time.Time) {
 	router := c.member.Router
@@ -221,15 +213,16 @@ func (m *Member) watchPrograms(r *replica.Replica, now time.Duration) {
 
 // supplySources turns the first EVALSHA of each script in a transaction into an EVAL, if the script is too large to share, or met a full group.
 func (p *Pipeline) supplySources(tx *session.Transaction) {
-	if tx.Failed || !p.spansGroupsUnseen() {
+	if tx.Failed || !tx.Has.Script || !p.spansGroupsUnseen() {
 		return
 	}
 	var supplied []string
-	for _, q := range tx.Queue {
+	for place, q := range tx.Queue.All() {
 		if flushesScripts(q.Args) {
 			return
 		}
-		name := withSource[q.Named.Name]
+		spec, _ := p.session.Table.Lookup(q.Args[0])
+		name := withSource[spec.Name]
 		if name == "" {
 			continue
 		}
@@ -238,7 +231,7 @@ func (p *Pipeline) supplySources(tx *session.Transaction) {
 		if source == nil || slices.Contains(supplied, sha) || !p.session.May(name, "", "0") {
 			continue
 		}
-		q.Args = append([][]byte{[]byte(name), source}, q.Args[2:]...)
+		tx.Queue.Replace(place, append([][]byte{[]byte(name), source}, q.Args[2:]...))
 		if name == "eval" { // the other one stores no script
 			supplied = append(supplied, sha)
 		}

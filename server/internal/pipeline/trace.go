@@ -5,7 +5,6 @@ import (
 
 	"diskv/kv"
 	"diskv/server/internal/command"
-	"diskv/server/internal/session"
 )
 
 // MONITOR shows a command when it has been executed, so that refused and redirected ones stay out. As in Redis, a script
@@ -49,13 +48,6 @@ func refusesExecution(reply []byte) bool {
 		return true
 	}
 	return invitesRetry(reply)
-}
-
-// traceQueue shows the commands of a transaction.
-func (l *recorder) traceQueue(tx *session.Transaction) {
-	for _, q := range tx.Queue {
-		l.trace(q)
-	}
 }
 
 // traces reports whether this member is the one of its group that shows a command. That is the

@@ -3,7 +3,6 @@ package pipeline
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -35,12 +34,22 @@ func (p *Pipeline) queue(cmd *command.Command) {
 		p.executor.reject(&cmd.Request, refusal)
 		return
 	}
-	if cmd.Handler == "" {
-		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
-	}
+	p.noteQueued(cmd)
 	start := p.out.Len()
 	p.replies.Raw(resp.AppendSimple(p.out.Spare(), "QUEUED"))
 	p.executor.postpone(start, false)
+}
+
+// noteQueued records a command that has joined the queue.
+func (p *Pipeline) noteQueued(cmd *command.Command) {
+	has := &p.session.Tx.Has
+	has.Write = has.Write || cmd.Request.Write || cmd.ReadsToWrite()
+	has.Growth = has.Growth || p.grows(cmd)
+	has.Script = has.Script || cmd.Spec.RunsScript()
+	has.ScriptFlush = has.ScriptFlush || flushesScripts(cmd.Args)
+	if cmd.Handler == "" {
+		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
+	}
 }
 
 // admit checks a command before it is queued, and returns the error if there is one.
@@ -66,7 +75,7 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 			return command.ErrCrossSlot
 		}
 	}
-	if p.lacksMemory(&p.session.Tx, cmd) {
+	if p.grows(cmd) && p.isFullFor(&p.session.Tx) {
 		return kv.OutOfMemory
 	}
 	if !p.executor.runsHere(req, d) {
@@ -86,38 +95,67 @@ func (e *executor) locateQueued(req *command.Request) route.Destination {
 	return e.awaitShard(&req.Prepared, e.outlastsMoves())
 }
 
-// lacksMemory reports whether this member knows that the store would refuse commands of
-// the transaction. The store has the last word.
-func (p *Pipeline) lacksMemory(tx *session.Transaction, commands ...*command.Command) bool {
-	grows := func(cmd *command.Command) bool {
-		return cmd.Spec.Flags&kv.DenyOOM != 0 && !cmd.Request.OnlyMoves(p.member.Router.View().Level)
+// grows reports whether full memory refuses a queued command.
+func (p *Pipeline) grows(cmd *command.Command) bool {
+	return cmd.Spec.Flags&kv.DenyOOM != 0 && !cmd.Request.OnlyMoves(p.member.Router.View().Level)
+}
+
+// isFullFor reports whether this member knows that the store would refuse the growing commands of
+// a transaction. The store has the last word.
+func (p *Pipeline) isFullFor(tx *session.Transaction) bool {
+	return p.member.Node.FullMemory() && p.member.Router.View().Locate(&kv.Prepared{Keyed: tx.Keyed, Shard: tx.Shard}).Here
+}
+
+// loadTransaction waits for the memory of the open transaction, and reads it from the spool.
+func (p *Pipeline) loadTransaction() error {
+	tx := &p.session.Tx
+	if tx.Failed {
+		return nil
 	}
-	return slices.ContainsFunc(commands, grows) && p.member.Node.FullMemory() &&
-		p.member.Router.View().Locate(&kv.Prepared{Keyed: tx.Keyed, Shard: tx.Shard}).Here
+	if paid := p.conn.TryCharge(int64(tx.Size())); !paid {
+		p.executor.finishBatch()
+		if err := p.conn.Charge(int64(tx.Size())); err != nil {
+			return err
+		}
+	}
+	return p.session.LoadQueue()
+}
+
+// logDenials gives ACL LOG the queued commands that the user may no longer send. The store decides about them.
+func (p *Pipeline) logDenials(tx *session.Transaction) {
+	if p.session.MayAll() {
+		return
+	}
+	p.session.InExec = true
+	for q := range p.queued(tx, p.session.State.DB) {
+		if q.Handler == "" {
+			p.session.Deny(q)
+		}
+	}
+	p.session.InExec = false
 }
 
 // Exec executes the queued commands, and answers EXEC.
 func (p *Pipeline) Exec() {
-	tx := p.session.Tx
-	if !tx.Open {
+	if !p.session.Tx.Open {
 		p.replies.Fail("ERR EXEC without MULTI") // watched keys stay watched
 		return
 	}
+	err := p.loadTransaction()
+	tx := p.session.Tx
 	p.session.EndTransaction()
-	for i, db := 0, p.session.State.DB; i < len(tx.Queue) && !tx.Failed; i++ {
-		q := tx.Queue[i]
-		db = p.selectedAfter(q, db)
-		q.Request.Command.DB = db
-		if q.Handler == "" {
-			p.session.Answered.Add(1)
-			p.session.InExec = true
-			p.session.Deny(q) // only for ACL LOG: the store decides
-			p.session.InExec = false
-		}
+	if err != nil {
+		p.executor.finishBatch()
+		p.replies.Fail(session.ErrDiscarded + "IOERR " + err.Error())
+		return
+	}
+	if !tx.Failed {
+		p.session.Answered.Add(int64(tx.Count))
+		p.logDenials(&tx)
 	}
 	p.quitIfExpelled()
 	p.supplySources(&tx)
-	full := p.lacksMemory(&tx, tx.Queue...)
+	full := tx.Has.Growth && p.isFullFor(&tx)
 	if p.isOneRequest(&tx) && !full {
 		p.executeArgs(tx.Args())
 		return
@@ -129,7 +167,7 @@ func (p *Pipeline) Exec() {
 	case full:
 		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:
-		p.log.traceQueue(&tx)
+		p.traceQueue(&tx)
 		p.assemble(&tx, nil)
 	default:
 		p.executeAndAssemble(&tx)
@@ -139,18 +177,18 @@ func (p *Pipeline) Exec() {
 // isOneRequest reports whether EXEC only adds a request to the batch, because nothing here depends on its reply.
 func (p *Pipeline) isOneRequest(tx *session.Transaction) bool {
 	plain := tx.Open && !tx.Failed && tx.Count > 0 && len(tx.Watched) == 0
-	return plain && onlyForStore(tx) && !p.member.Monitors.Any() && !queuesFlush(tx)
+	return plain && onlyForStore(tx) && !p.member.Monitors.Any() && !tx.Has.ScriptFlush
 }
 
 // executeAndAssemble has the store execute its commands of a transaction, and then runs the others.
 func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	// Monitors see a script before its commands, unless WATCH may still prevent it.
-	early := len(tx.Watched) == 0 && slices.ContainsFunc(tx.Queue, func(q *command.Command) bool { return q.Spec.RunsScript() })
+	early := len(tx.Watched) == 0 && tx.Has.Script
 	if early {
-		p.log.traceQueue(tx)
+		p.traceQueue(tx)
 	}
 	whole, args, begun := onlyForStore(tx), tx.Args(), time.Now()
-	if p.conn.In.Large() {
+	if p.isLarge() {
 		tx.Share(args)
 	}
 	var executed bool
@@ -161,13 +199,13 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 		v = p.Ask(args)
 		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
 	}
-	if executed && queuesFlush(tx) {
+	if executed && tx.Has.ScriptFlush {
 		p.spreadFlush(begun)
 	}
 	if !executed {
 		p.session.Answered.Add(-int64(tx.Count))
 	} else if !early {
-		p.log.traceQueue(tx)
+		p.traceQueue(tx)
 	}
 	switch {
 	case whole:
@@ -178,18 +216,8 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	}
 }
 
-// selectedAfter returns the selected database after a queued command that starts in db.
-func (p *Pipeline) selectedAfter(q *command.Command, db uint8) uint8 {
-	if q.Spec == command.Select {
-		if next, refusal := kv.ParseDatabase(q.Args[1], p.member.Cluster.Databases(), p.member.Cluster.Clustered()); refusal == "" {
-			return next
-		}
-	}
-	return db
-}
-
 // onlyForStore reports whether the store's reply to a transaction is that to EXEC.
-func onlyForStore(tx *session.Transaction) bool { return tx.Count == len(tx.Queue) && !tx.Selects }
+func onlyForStore(tx *session.Transaction) bool { return tx.Count == tx.Queue.Len() && !tx.Selects }
 
 // streamedStep lets the long reply of such a transaction leave in parts, although its handler waits for it.
 type streamedStep struct {
@@ -219,11 +247,11 @@ func (p *Pipeline) executeWhole(args [][]byte) (executed bool) {
 // assemble answers EXEC. It puts the replies of the store and of the server's own
 // commands in order.
 func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
-	p.replies.Raw(resp.AppendArray(p.out.Spare(), len(tx.Queue)))
+	p.replies.Raw(resp.AppendArray(p.out.Spare(), tx.Queue.Len()))
 	p.session.InExec = true
 	defer func() { p.session.InExec = false }()
-	begin, mode := p.out.Len(), p.session.State.Tracking
-	for _, q := range tx.Queue {
+	begin, mode, db := p.out.Len(), p.session.State.Tracking, p.session.State.DB
+	for q := range p.queued(tx, db) {
 		if q.Handler == "" {
 			p.replies.Reply(resp.AppendValue(nil, replies[0]))
 			if q.Spec == command.Select && replies[0].Kind != resp.KindError {
@@ -251,7 +279,7 @@ func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
 	if p.session.State.Tracking == mode {
 		return
 	}
-	for _, q := range tx.Queue { // the store executed these commands before the tracking mode changed
+	for q := range p.queued(tx, db) { // the store executed these commands before the tracking mode changed
 		if q.Handler == "" {
 			keys, _ := q.Request.Reads()
 			p.session.Invalidate(keys)

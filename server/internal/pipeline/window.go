@@ -10,10 +10,13 @@ import (
 // memory before it submits the writes, and logs the amount as [kv.Command.ReplyBound]. The store sends back the writes beyond it.
 // These are submitted again when the earlier replies have left, so a client that does not read stops its own writes.
 //
+// A rider cannot wait for memory either, because the next write takes its state away. So the reservation has a place for each one,
+// which pays for a small reply or else for a view. A part ends where its places do.
+//
 // Invariants:
-//  1. The writes of a part exceed its bound by one reply at most. So do its riders, beyond their places (rider_places.go).
-//  2. A bound above leastBound comes from half of the memory for unsent replies. So it never costs a client its connection.
-//  3. A client with large replies submits no counted write and no rider while the replies of writes take most of that memory.
+//  1. The writes of a part exceed its bound by one reply at most. So do its riders, beyond their places.
+//  2. Beyond leastBound and leastPlaces, reservations end where slow clients would lose their connections.
+//  3. A client with large replies submits no counted write and no rider while that memory is taken.
 
 const (
 	// leastBound needs no reservation, because smaller replies do not count as unsent. So a client with small replies never waits.
@@ -23,12 +26,16 @@ const (
 	// partShare is the divisor of the pool for the largest part. On their way through the slot's buffer and the client's, replies take
 	// four times their size for a moment. A small member that is full has no more than the pool for that.
 	partShare = 8
+	// placeBytes is the memory of a place. Half of it is for the reply, and half for the view.
+	placeBytes = 8 << 10
+	// leastPlaces is what each part gets in any case.
+	leastPlaces = leastBound / placeBytes
 )
 
 // replyWindow sizes the parts of one client's batches of writes, from the replies of the previous part.
 type replyWindow struct {
 	open     bool  // the present part has counted requests, and has no outcome yet
-	reserved int64 // its share of [unsentReplies.reserved]
+	reserved int64 // the present part's share of [unsentReplies.reserved]
 	bytes    int   // of all replies of the previous part
 	largest  int   // the largest reply to one of its writes
 	large    bool  // bytes has reached leastBound
@@ -53,37 +60,56 @@ func (w *replyWindow) bound(free, pool int64) int64 {
 	return max(min(wanted, free/2, pool/partShare, maxReplies), leastBound)
 }
 
-// takenByWrites returns the memory of the clients with a debt, and that for the replies of writes under way.
-func (m *Member) takenByWrites() int64 { return m.Pool.Owed() + m.unsent.reserved }
+// unreserved returns the memory for replies that the next part of writes may reserve.
+func (m *Member) unreserved() int64 {
+	return conn.MostOf(m.unsent.limit()) - m.Pool.Owed() - m.unsent.reserved - int64(m.readers.Riders())*placeBytes
+}
+
+// offeredPlaces returns the most riders of the next part. It leaves half of the memory to bounds and to other clients.
+func (m *Member) offeredPlaces() int { return max(int(m.unreserved()/2/placeBytes), leastPlaces) }
 
 // awaitsMemory reports whether the next part must wait until other clients have read the replies of their writes.
 func (b *batch) awaitsMemory() bool {
 	mayGrow := b.kind == writes && b.counted && b.window.large
-	return mayGrow && b.member.takenByWrites()-b.member.unsent.writtenOff >= conn.MostOf(b.member.unsent.limit())
+	return mayGrow && b.member.unreserved()+b.member.unsent.writtenOff <= 0
 }
 
-// openWindow reserves memory for the replies of a part of writes, and stamps the bound on its first counted request.
-// The riders have their places. It runs on the event loop.
+// openWindow reserves memory for the replies of a part of writes. It runs on the event loop.
 func (b *batch) openWindow(part []request) {
-	w := &b.window
-	if !b.counted {
-		return
+	places := 0
+	for i := 0; b.mixed && i < len(part); i++ {
+		if part[i].isRider() {
+			places++
+		}
 	}
-	opener := firstCounted(part)
+	b.reserve(int64(places) * placeBytes)
+	if b.counted {
+		b.stampBound(part, places > 0)
+	}
+	b.allow.Bytes += places * placeBytes / 2
+}
+
+func (b *batch) reserve(bytes int64) {
+	b.window.reserved += bytes
+	b.member.unsent.reserved += bytes
+}
+
+// stampBound gives the first counted request of a part the bound of its replies.
+func (b *batch) stampBound(part []request, hasRiders bool) {
+	w, opener := &b.window, firstCounted(part)
 	if opener == nil {
 		return
 	}
 	w.open = true
-	if w.large {
-		w.reserved = int64(w.largest)
-	}
-	w.largest = 0
 	var bound int64
 	if len(part) > 1 || opener.OnlyReads() { // a single write needs none
-		bound = b.reserveBound(b.places > 0)
+		bound = b.reserveBound(hasRiders)
 		b.allow.Bytes = int(bound)
 	}
-	b.member.unsent.reserved += w.reserved
+	if w.large {
+		b.reserve(int64(w.largest))
+	}
+	w.largest = 0
 	if cmd := &opener.Command; bound > 0 || cmd.Counted {
 		cmd.OpensCount = true
 		cmd.Counted = false
@@ -109,29 +135,29 @@ func (b *batch) reserveBound(twice bool) int64 {
 		shares = 2
 	}
 	pool := b.member.unsent.limit() / 2
-	bound := w.bound((pool-b.member.takenByWrites())/shares, pool/shares)
+	bound := w.bound((b.member.unreserved()-pool/2)/shares, pool/shares)
 	if b.pops {
 		bound = leastBound
 	}
 	if bound > leastBound || w.large {
-		w.reserved += shares * bound
+		b.reserve(shares * bound)
 	}
 	return bound
 }
 
-// closeWindow frees the reservation of a finished part, whose replies count as unsent from now on. It runs on the event loop.
+// closeWindow frees the reservation of a finished part, whose replies count as unsent from now on, and its views in the
+// pool of readers. It runs on the event loop.
 func (b *batch) closeWindow() {
 	w := &b.window
 	w.owed = 0
 	if b.replyBytes >= leastBound { // also those of queries, which leave one by one if they are staged
 		w.owed = b.replyBytes
 	}
+	b.reserve(-w.reserved)
 	if !w.open {
 		return
 	}
-	b.member.unsent.reserved -= w.reserved
 	w.open = false
-	w.reserved = 0
 	w.bytes = b.replyBytes
 	w.large = b.replyBytes >= leastBound
 	w.requests = min(2*w.requests, maxBatch)

@@ -16,6 +16,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/audience"
 	"diskv/kv"
+	"diskv/server/internal/mempool"
 )
 
 // Broker holds the subscriptions of a member. All subscribers see the messages in the same
@@ -25,7 +26,7 @@ import (
 // messages in the feed. Every holder of mu delivers the feed first. So a message from the
 // log precedes all commands that follow the reply to its own command.
 type Broker struct {
-	limit     int64
+	memory    *mempool.Pool       // counts bytes
 	bytes     atomic.Int64        // of the subscriptions; changes under mu
 	counts    [kinds]atomic.Int64 // of the topics
 	feed      *feed               // logged messages for this member
@@ -60,13 +61,13 @@ const (
 // word returns the name of a command or message for this kind, such as "pmessage".
 func (k Kind) word(stem string) string { return [...]string{"", "p", "s"}[k] + stem }
 
-// memoryShare is the divisor of --max-memory for the subscriptions, and for each feed.
-const memoryShare = 32
+// feedShare is the divisor of --max-memory for each feed.
+const feedShare = 32
 
 // NewBroker returns the broker of a member with this --max-memory.
-func NewBroker(maxMemory int64) *Broker {
-	limit := maxMemory / memoryShare
-	return &Broker{limit: limit, topics: [...]map[string]*topic{{}, {}, {}}, feed: newFeed(limit), outgoing: newFeed(limit)}
+func NewBroker(maxMemory int64, memory *mempool.Pool) *Broker {
+	limit := maxMemory / feedShare
+	return &Broker{memory: memory, topics: [...]map[string]*topic{{}, {}, {}}, feed: newFeed(limit), outgoing: newFeed(limit)}
 }
 
 // Run delivers the messages of the listener until done closes. It passes those for other
@@ -181,6 +182,12 @@ func (b *Broker) Subscribers(kind Kind, names [][]byte) []int64 {
 
 // Bytes returns the memory of the subscriptions. It never blocks.
 func (b *Broker) Bytes() int64 { return b.bytes.Load() }
+
+// count adds the memory of a subscription, or removes it.
+func (b *Broker) count(bytes int64) {
+	b.bytes.Add(bytes)
+	b.memory.Add(mempool.Subscriptions, bytes)
+}
 
 // Dropped returns the number of logged messages that were lost to a full feed.
 func (b *Broker) Dropped() int64 { return b.feed.dropped.Load() + b.outgoing.dropped.Load() }

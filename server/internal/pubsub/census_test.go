@@ -12,6 +12,7 @@ import (
 	"diskv/internal/redis/push"
 	"diskv/kv"
 	"diskv/paxos"
+	"diskv/server/internal/mempool"
 )
 
 // member is a broker with its census. Its notes stay in its outbox until deliver.
@@ -27,7 +28,7 @@ type member struct {
 
 // newMember starts a member of a group of two.
 func newMember(index uint8) *member {
-	m := &member{broker: NewBroker(1 << 30), index: index, start: time.Now()}
+	m := &member{broker: NewBroker(1<<30, mempool.New(1<<30, 1<<30)), index: index, start: time.Now()}
 	m.Census = NewCensus(m.broker, m, paxos.FirstMembers(2).Without(paxos.ReplicaID(index)))
 	return m
 }

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/audience"
 	"diskv/kv"
+	"diskv/server/internal/mempool"
 	"diskv/shard"
 )
 
@@ -83,8 +84,8 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 	}
 	b.lock()
 	defer b.mu.Unlock()
-	if b.bytes.Load()+size > b.limit {
-		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", b.limit)
+	if limit := b.memory.Limit(mempool.Subscriptions); b.memory.Used(mempool.Subscriptions)+size > limit {
+		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", limit)
 	}
 	for _, name := range names {
 		b.add(s, kind, string(name))
@@ -169,7 +170,7 @@ func (b *Broker) add(s *Subscriber, kind Kind, name string) {
 	b.countSubscribers(kind, b.topics[kind][name])
 	s.names[kind][name] = struct{}{}
 	s.counts[kind].Add(1)
-	b.bytes.Add(subscriptionSize(len(name)))
+	b.count(subscriptionSize(len(name)))
 }
 
 // remove ends a subscription, if the client has it. The caller holds the lock.
@@ -192,7 +193,7 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 	if len(s.names[kind]) == 0 {
 		s.names[kind] = nil
 	}
-	b.bytes.Add(-subscriptionSize(len(name)))
+	b.count(-subscriptionSize(len(name)))
 }
 
 // countSubscribers tells the directory of a changed topic. The caller holds the lock.

@@ -1,11 +1,5 @@
 package reserve
 
-import (
-	"cmp"
-
-	"diskv/internal/state/sizing"
-)
-
 // fit finds the largest state that the heap has room for. The state counts logical bytes, and some data takes a fifth
 // more than that, or worse. Such data would eat the reserve, and then end all members at once. So each member measures
 // its data, and reports a lower limit if it must.
@@ -16,26 +10,19 @@ import (
 // end up below the data, and the group would refuse all writes. The chunks of the move also inflate the heap. So the limit
 // then falls only for a heap that is really tight, and the first measurement after the arrival lowers it further.
 type fit struct {
-	room  int64 // 0: not known
-	last  int64 // the previous measurement without old values; 0: none
-	small int64 // see boundSmall; 0: none
+	room int64 // 0: not known
+	last int64 // the previous measurement without old values; 0: none
 }
 
 const (
 	// keptShare is the divisor of --max-memory for the part of the heap that the data must leave free.
 	keptShare = 8
-	// For a room below half of --max-memory, a smaller part is enough. Neither is below leastKept bytes, which busy clients and their garbage need.
-	tightKeptShare, leastKept = 16, 32 << 20
-	// leastKeptBesideCache replaces leastKept with values on disk. Their cache gives way, and each byte of room holds many of data.
-	leastKeptBesideCache = 18 << 20
+	// For a room below half of --max-memory, a smaller part is enough.
+	tightKeptShare = 16
 	// stepShare is the divisor of --max-memory for the least change of the room.
 	stepShare = 64
 	// otherBytes is the part of the live heap that does not grow with the data.
 	otherBytes = 32 << 20
-	// smallBase is the part of --max-memory that no data can have: leastKept, the program, the runtime and the end of the log.
-	smallBase = 80 << 20
-	// aheadShare is the divisor of --max-memory for the writes that a cache may be ahead of its evictions.
-	aheadShare = 12
 )
 
 // measure takes the bytes of a collection. held means that live may include many old values.
@@ -47,13 +34,9 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 	}
 	perByte := max(float64(live-otherBytes)/float64(data), 1)
 	leaving := func(free int64) int64 { return max(data+int64(float64(capacity-free-live)/perByte), 1) }
-	kept := int64(leastKept)
-	if facts.OnDisk > 0 {
-		kept = leastKeptBesideCache
-	}
-	room, step := leaving(max(limit/keptShare, kept)), limit/stepShare
+	room, step := leaving(limit/keptShare), limit/stepShare
 	if room < limit/2 {
-		room = max(room, min(leaving(max(limit/tightKeptShare, kept)), limit/2))
+		room = max(room, min(leaving(limit/tightKeptShare), limit/2))
 	}
 	if f.room != 0 && room > f.room+2*step {
 		f.room = room
@@ -69,24 +52,4 @@ func (f *fit) measure(limit int64, facts Facts, live, capacity int64, held bool)
 		f.room = lower
 	}
 	f.last = room
-}
-
-// boundSmall lowers the room of a small member without a measurement. Under a heavy load it would be full before the first one.
-// The bound holds from the start, or an empty member would accept a shard or an import that it cannot keep.
-// The bound follows data that has come from elsewhere, but not that of a cache, which is a few writes ahead of its evictions.
-func (f *fit) boundSmall(limit int64, facts Facts) {
-	if limit < sizing.LeastHeld || limit-smallBase >= limit/2 {
-		return
-	}
-	if facts.OnDisk > 0 || facts.Loading { // see leastKeptBesideCache
-		if f.small != 0 {
-			*f = fit{}
-		}
-		return
-	}
-	present := max(facts.Data, facts.Resident)
-	if most := max(limit-smallBase, present); f.small == 0 || most < f.small || present > f.small+limit/aheadShare {
-		f.small = most
-	}
-	f.room = min(cmp.Or(f.room, f.small), f.small)
 }

@@ -1,12 +1,12 @@
-// Package reserve shares out the memory that the data of a member leaves free.
+// Package reserve measures the memory that the data of a member leaves free.
 //
 // Replies, incomplete commands and messages need memory for a moment. So do the old values that a snapshot, a backup,
 // a full copy or a long read keeps alive. These users rarely meet, so a share for each would leave most of a
-// machine idle. They draw on one reserve instead, in two ways.
+// machine idle. They draw on one reserve instead, in three ways.
 //
-// Memory that its user can count is an [Account]. Its limit shrinks as the data and the other accounts grow.
+// Memory that its user can count comes from a [mempool.Pool], which the reserve sizes.
 //
-// A cache that can shrink at once, like that of compiled scripts, borrows what the accounts leave: see [Reserve.Lendable].
+// A cache that can shrink at once, like that of compiled scripts, borrows what the pool has left: see [Reserve.Lendable].
 //
 // Nobody can count old values exactly, but the collector can. So their users only open a [Hold], and the reserve
 // looks at the heap after each collection. When little is free, it is pressed: snapshots run at full speed, and writes slow
@@ -22,13 +22,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/state/sizing"
 	"diskv/internal/sys/collector"
+	"diskv/server/internal/mempool"
 )
 
 // The divisors of --max-memory.
 const (
-	accountShare   = 8  // the most that one account gets
 	pressedShare   = 10 // with less free memory, the reserve is pressed
 	exhaustedShare = 25 // with less, it ends a hold
 	growthShare    = 64 // the growth of the heap from which a hold may be its cause
@@ -67,16 +66,14 @@ type Reserve struct {
 	limit      int64
 	gauge      collector.Gauge // nil: the heap belongs to another program
 	pressed    atomic.Bool
-	spare      atomic.Int64
-	maxClients atomic.Int64
+	pool       *mempool.Pool
 	fragmented chan struct{} // capacity 1
 
-	mu       sync.Mutex
-	accounts []*Account
-	holds    []*Hold // the oldest first
-	excess   int64   // of the live heap over the data, at the last collection
-	freed    bool    // a hold has ended that the last collection has counted
-	gaps     gaps
+	mu     sync.Mutex
+	holds  []*Hold // the oldest first
+	excess int64   // of the live heap over the data, at the last collection
+	freed  bool    // a hold has ended that the last collection has counted
+	gaps   gaps
 
 	defragBegun time.Time // zero: none runs
 	defragTotal time.Duration
@@ -88,64 +85,26 @@ type Reserve struct {
 	collections uint64
 	fewestGaps  int64 // since the last collection; the heap can use the others
 	free        int64 // at the last collection
-	saved       bool  // a snapshot was written or loaded since the last collection
+	blurred     bool  // a snapshot or a cache has had memory since the last collection, which nobody can count exactly
 	holdSaves   bool  // see [Hold.Saved]
 	defragments bool  // a copy of gaps.pending
 	heapRoom    int64 // the largest Data that the last collection would not have found pressed; 0: not known
-	unclaimed   int64 // the part of the accounts' memory that none of them uses
 	unpressed   int64 // the largest Borrowed that the last collection would not have found pressed
 	fit         fit
+	spare       spare
 }
 
-// New returns the reserve of a member with a --max-memory. Without a gauge it only limits the accounts.
+// New returns the reserve of a member with a --max-memory. Without a gauge it goes by the size of the data.
 func New(limit int64, gauge collector.Gauge) *Reserve {
 	r := &Reserve{limit: limit, gauge: gauge, fewestGaps: math.MaxInt64, unpressed: math.MaxInt64, fragmented: make(chan struct{}, 1)}
-	r.setSpare(0)
+	r.spare = newSpare(limit)
+	free, _ := r.spare.beside(0)
+	r.pool = mempool.New(limit, free)
 	return r
 }
 
-// Spare returns [sizing.Spare] for the present data.
-func (r *Reserve) Spare() int64 { return r.spare.Load() }
-
-// MaxClients returns the number of connections for which the member has memory.
-func (r *Reserve) MaxClients() int64 { return r.maxClients.Load() }
-
-// setSpare renews the results of Spare and MaxClients for some bytes of data.
-func (r *Reserve) setSpare(data int64) {
-	const (
-		clientBytes   = 16 << 10 // of a connection that is busy with short commands
-		leastClients  = 1000
-		forRequests   = 24 << 20
-		overheadShare = 10 // the divisor of the data for the memory that it takes beyond its count
-	)
-	spare := sizing.Spare(r.limit, data)
-	r.spare.Store(spare)
-	r.maxClients.Store(max((spare-forRequests-data/overheadShare)/clientBytes, leastClients))
-}
-
-// Account is the memory of one kind, which its user counts and keeps near the limit.
-type Account struct {
-	used  func() int64
-	least int64
-	limit atomic.Int64
-	most  atomic.Int64
-}
-
-// Open adds an account whose limit never falls below least. used returns its bytes, and must not block.
-func (r *Reserve) Open(used func() int64, least int64) *Account {
-	a := &Account{used: used, least: least}
-	a.limit.Store(max(r.limit/accountShare, least))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.accounts = append(r.accounts, a)
-	return a
-}
-
-// Limit returns the bytes that the account may have now.
-func (a *Account) Limit() int64 { return a.limit.Load() }
-
-// Most returns the bytes with which the account would use up the reserve. It may pass its limit only to keep what nobody can make again.
-func (a *Account) Most() int64 { return a.most.Load() }
+// Pool returns the memory for clients.
+func (r *Reserve) Pool() *mempool.Pool { return r.pool }
 
 // Hold stands for old values that one reader keeps in memory.
 type Hold struct {
@@ -209,25 +168,25 @@ func (r *Reserve) ValueRoom(room int64) int64 {
 	return min(room, max(cmp.Or(r.heapRoom, room), room/2))
 }
 
-// Lendable returns the bytes that a cache may borrow until the next Update. They lower neither the limit of an account nor that of
+// Lendable returns the bytes that a cache may borrow until the next Update. They lower neither the limits of the pool nor that of
 // the data, because the cache gives way to both, and to old values.
-func (r *Reserve) Lendable() int64 { return max(min(r.unclaimed, r.unpressed), 0) }
+func (r *Reserve) Lendable() int64 { return max(min(r.pool.Unclaimed(), r.unpressed), 0) }
 
 // Due reports whether it is time for the next Update.
 func (r *Reserve) Due(now time.Duration) bool { return now >= r.lookAt }
 
-// Update renews the limits of the accounts, and acts on the last collection.
+// Update sizes the pool, and acts on the last collection.
 func (r *Reserve) Update(now time.Duration, f Facts) {
 	r.mu.Lock()
 	r.freed = r.freed || r.facts.Saving && !f.Saving
 	r.lookAt = now + interval
 	r.facts = f
-	r.saved = r.saved || f.Saving || f.Loading
-	counted := r.limitAccounts()
+	r.blurred = r.blurred || f.Saving || f.Loading || f.Borrowed > r.limit/growthShare
 	var ended []*Hold
 	if r.gauge != nil {
-		ended = r.watchHeap(now, counted)
+		ended = r.watchHeap(now)
 	}
+	r.pool.Resize(r.spare.beside(f.Data))
 	r.defragments = r.gaps.pending
 	r.holdSaves = false
 	for _, h := range r.holds {
@@ -242,25 +201,8 @@ func (r *Reserve) Update(now time.Duration, f Facts) {
 	}
 }
 
-// limitAccounts returns the bytes of all accounts. Together they get half of the reserve, because each may
-// overdraw its limit for a moment, and leaves garbage.
-func (r *Reserve) limitAccounts() (counted int64) {
-	for _, a := range r.accounts {
-		counted += a.used()
-	}
-	reserve := sizing.Reserve(r.limit, r.facts.Data)
-	r.setSpare(r.facts.Data)
-	left := min(reserve, r.Spare())/2 - counted
-	r.unclaimed = left
-	for _, a := range r.accounts {
-		a.limit.Store(max(min(left+a.used(), r.limit/accountShare), a.least))
-		a.most.Store(reserve - counted + a.used())
-	}
-	return counted
-}
-
 // watchHeap returns the holds that must end.
-func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
+func (r *Reserve) watchHeap(now time.Duration) (ended []*Hold) {
 	u := r.gauge.Usage()
 	r.fewestGaps = min(r.fewestGaps, u.Gaps)
 	if u.Collections != r.collections {
@@ -276,19 +218,18 @@ func (r *Reserve) watchHeap(now time.Duration, counted int64) (ended []*Hold) {
 		r.pressed.Store(r.free < r.limit/pressedShare)
 		r.unpressed = r.facts.Borrowed + r.free - r.limit/pressedShare
 		if u.Limit == r.limit && !r.facts.Loading { // otherwise the heap has more than this state
-			held := r.saved || len(r.holds) > 0 && r.holds[0].counted
+			held := r.blurred || len(r.holds) > 0 && r.holds[0].counted
 			capacity := u.Capacity - r.gaps.counted(r.limit)
-			before := r.fit.room
-			r.fit.measure(r.limit, r.facts, u.Live-counted-r.facts.Borrowed, capacity, held)
+			before, own := r.fit.room, u.Live-r.pool.Total()-r.facts.Borrowed
+			r.fit.measure(r.limit, r.facts, own, capacity, held)
+			r.spare.measure(capacity-own+r.facts.Data, held)
 			if r.fit.room != 0 && r.fit.room < before {
 				r.recheckAt = now + recheckDelay
 			}
 			r.heapRoom = max(capacity-r.excess-r.limit/pressedShare, 1)
 		}
-		r.saved, ended = false, r.takeHolds()
-	}
-	if u.Limit == r.limit {
-		r.fit.boundSmall(r.limit, r.facts)
+		r.blurred = false
+		ended = r.takeHolds()
 	}
 	recheck := r.recheckAt != 0 && now >= r.recheckAt
 	if recheck {

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/state/sizing"
 	"diskv/internal/sys/collector"
+	"diskv/server/internal/mempool"
 )
 
 const (
@@ -49,40 +50,44 @@ func (m *member) hold() (ended *bool) {
 	return ended
 }
 
-func TestAccountsShareWhatTheDataLeaves(t *testing.T) {
-	var replies, input int64
-	r := New(limit, nil)
-	a, b := r.Open(func() int64 { return replies }, mib), r.Open(func() int64 { return input }, 10*mib)
-	r.Update(0, Facts{})
-	require.EqualValues(t, limit/accountShare, a.Limit())
-	require.False(t, r.Due(interval-1))
-
-	full := Facts{Data: 720 * mib}
-	half := sizing.Reserve(limit, full.Data) / 2
-	replies = 20 * mib
-	r.Update(0, full)
-	require.Equal(t, []int64{half, half - replies}, []int64{a.Limit(), b.Limit()})
-	replies = half
-	r.Update(0, full)
-	require.EqualValues(t, 10*mib, b.Limit(), "nobody starves")
-}
-
-func TestAccountsOfASmallMemberLeaveMemoryForTheProgram(t *testing.T) {
-	r := New(sizing.LeastHeld, nil)
-	a := r.Open(func() int64 { return 0 }, mib)
-	for data, want := range map[int64]int64{0: 16, 48: 6, 64: 1} {
-		r.Update(0, Facts{Data: data * mib})
-		require.Equal(t, want*mib, a.Limit(), data)
+func TestThePoolGetsWhatTheDataReallyLeaves(t *testing.T) {
+	m := newMember(700)
+	require.False(t, m.Due(interval-1))
+	free := func(live int64) int64 {
+		m.collect(live)
+		return m.Pool().Free() / mib
 	}
+	require.Equal(t, (sizing.ForDataAndClients(limit)-m.Data)/mib, free(700))
+	require.Greater(t, free(800), int64(200), "one collection proves nothing")
+	require.EqualValues(t, 150, free(800))
+	m.Data += 50 * mib
+	m.update()
+	require.EqualValues(t, 100*mib, m.Pool().Free(), "it need not wait for a collection")
+
+	m.Saving = true
+	free(900)
+	require.EqualValues(t, 100, free(900), "old values pass")
+	require.EqualValues(t, 25*mib, m.Pool().Unclaimed())
 }
 
-func TestConnectionsGetWhatTheDataLeaves(t *testing.T) {
-	r := New(256*mib, nil)
-	require.Greater(t, r.MaxClients(), int64(10_000))
-	r.Update(0, Facts{Data: 128 * mib})
-	require.EqualValues(t, 1484, r.MaxClients())
-	r.Update(0, Facts{Data: 200 * mib})
-	require.EqualValues(t, 1000, r.MaxClients())
+func TestThePoolNeverLowersTheDataLimit(t *testing.T) {
+	m := newMember(700)
+	m.collect(700)
+	room, free := m.DataRoom(), m.Pool().Free()
+	m.Pool().Add(mempool.Connections, 150*mib)
+	for range 3 {
+		m.collect(850)
+	}
+	require.Equal(t, room, m.DataRoom())
+	require.Equal(t, free, m.Pool().Free())
+}
+
+func TestASmallMemberHasHalfOfItsMemoryForData(t *testing.T) {
+	var f fit
+	for range 2 {
+		f.measure(sizing.LeastHeld, Facts{Data: 60 * mib}, 70*mib, 84*mib, false)
+	}
+	require.EqualValues(t, 64*mib, f.room)
 }
 
 func TestASnapshotSlowsTheWrites(t *testing.T) {
@@ -291,41 +296,6 @@ func TestCachedValuesGiveWayOnce(t *testing.T) {
 	require.EqualValues(t, room, m.ValueRoom(room))
 }
 
-func TestASmallMemberKnowsItsRoomWithoutAMeasurement(t *testing.T) {
-	for _, c := range []struct {
-		Facts
-		want int64
-	}{{Facts{Data: 20 * mib}, 48 * mib}, {Facts{Data: 60 * mib}, 60 * mib}, {Facts{}, 48 * mib}, {Facts{Data: 20 * mib, Partial: 10 * mib}, 48 * mib}} {
-		var f fit
-		f.boundSmall(sizing.LeastHeld, c.Facts)
-		require.Equal(t, c.want, f.room, c.Facts)
-	}
-}
-
-func TestTheRoomOfASmallCacheDoesNotCreep(t *testing.T) {
-	var f fit
-	for _, step := range [][2]int64{{20, 48}, {52, 48}, {62, 62}, {55, 55}, {58, 55}} {
-		f.room = 63 * mib // by a measurement
-		f.boundSmall(sizing.LeastHeld, Facts{Data: step[0] * mib})
-		require.Equal(t, step[1]*mib, f.room, step)
-	}
-}
-
-func TestASmallMemberKeepsTheDataThatItLoads(t *testing.T) {
-	var f fit
-	for _, facts := range []Facts{{}, {Loading: true}, {Data: 55 * mib}} {
-		f.boundSmall(sizing.LeastHeld, facts)
-	}
-	require.EqualValues(t, 55*mib, f.room)
-}
-
-func TestValuesOnDiskEndTheBoundOfASmallMember(t *testing.T) {
-	var f fit
-	f.boundSmall(sizing.LeastHeld, Facts{Data: 20 * mib})
-	f.boundSmall(sizing.LeastHeld, Facts{Data: 20 * mib, OnDisk: mib})
-	require.Zero(t, f.room)
-}
-
 func TestALowerDataLimitIsMeasuredAgain(t *testing.T) {
 	m := newMember(500)
 	m.collect(500)
@@ -345,23 +315,25 @@ func TestALowerDataLimitIsMeasuredAgain(t *testing.T) {
 func TestACacheBorrowsWhatNobodyNeeds(t *testing.T) {
 	var replies int64
 	m := newMember(200)
-	account := m.Open(func() int64 { return replies }, mib)
-	half := sizing.Reserve(limit, m.Data) / 2
+	m.Pool().Watch(mempool.Replies, func() int64 { return replies })
+	half := m.Pool().Free() / 2
 	require.Equal(t, half, m.Lendable())
 
 	m.collect(200)
 	room := m.DataRoom()
 	m.Borrowed = 250 * mib
 	for range 3 {
-		m.collect(450)
+		m.collect(500) // it takes more than it counts
 	}
 	require.Equal(t, room, m.DataRoom())
-	require.EqualValues(t, limit/accountShare, account.Limit())
+	m.collect(450)
+	require.EqualValues(t, limit/8, m.Pool().Limit(mempool.Replies))
 
 	replies = 100 * mib
 	m.update()
 	require.Equal(t, half-replies, m.Lendable())
 
+	replies = 0
 	m.collect(1000) // old values
 	require.EqualValues(t, 100*mib, m.Lendable())
 	m.Borrowed = 100 * mib

@@ -226,6 +226,12 @@ func (s *Session) May(words ...string) bool {
 	return known && s.login.user != nil && spec.Check(s.login.user, args, kv.NewMatcher(CheckWork)).Reason == acl.Allowed
 }
 
+// MayAll reports whether the newest rules let the client send any command.
+func (s *Session) MayAll() bool {
+	s.UpdateRights()
+	return s.login.free
+}
+
 // Deny checks a command against the newest rules, and records a denial in ACL LOG.
 func (s *Session) Deny(cmd *command.Command) (d acl.Denial) {
 	s.UpdateRights()

@@ -9,6 +9,7 @@ import (
 	"diskv/server/config"
 	"diskv/server/internal/auth"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -38,6 +39,7 @@ type Env struct {
 	Options  *config.Options
 	Settings *settings.Values
 	Limits   *limits.Limits
+	Memory   *mempool.Pool
 	Users    Users
 	Denials  *auth.Log
 	Node     Node
@@ -47,7 +49,6 @@ type Env struct {
 // Realm holds what the sessions of one member share. Any goroutine may use it.
 type Realm struct {
 	Env
-	Queues Queues
 
 	unconfirmed unconfirmedClients
 	visitors    visitors

@@ -5,6 +5,7 @@
 package session
 
 import (
+	"io"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -33,6 +34,7 @@ type Conn interface {
 	LeaveLobby()
 	SetLoggedIn(bool)
 	BeforeWait() (displaced <-chan struct{})
+	OpenSpool() io.ReadWriteCloser
 	HangUp()
 }
 
@@ -117,7 +119,7 @@ func (s *Session) SetName(name string) {
 func (s *Session) Close() {
 	s.closed.Store(true)
 	s.Backup.End()
-	s.realm.Queues.release(&s.Tx)
+	s.EndTransaction()
 	s.unseat()
 }
 

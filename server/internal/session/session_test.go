@@ -2,6 +2,7 @@ package session
 
 import (
 	"bytes"
+	"io"
 	"net"
 	"strings"
 	"testing"
@@ -18,6 +19,7 @@ import (
 	"diskv/server/internal/clientlist"
 	"diskv/server/internal/command"
 	"diskv/server/internal/limits"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/internal/stats"
 	"diskv/server/node"
@@ -30,6 +32,7 @@ type world struct {
 	Users
 	Node
 	roster *auth.Roster
+	spool  spool
 	hungUp bool
 }
 
@@ -42,14 +45,15 @@ func (w *world) Shared() *node.Shared                   { return &node.Shared{Da
 func (w *world) View() *route.View {
 	return &route.View{Members: &paxos.Membership{Voters: paxos.Only(0)}, Level: release.Current, Service: paxos.ServiceSharded}
 }
-func (w *world) Number() uint64              { return 1 }
-func (w *world) Addr() string                { return "socket:0" }
-func (w *world) RemoteAddr() net.Addr        { return &net.UnixAddr{} }
-func (w *world) Describe(*clientlist.Info)   {}
-func (w *world) LeaveLobby()                 {}
-func (w *world) SetLoggedIn(bool)            {}
-func (w *world) BeforeWait() <-chan struct{} { return nil }
-func (w *world) HangUp()                     { w.hungUp = true }
+func (w *world) Number() uint64                { return 1 }
+func (w *world) Addr() string                  { return "socket:0" }
+func (w *world) RemoteAddr() net.Addr          { return &net.UnixAddr{} }
+func (w *world) Describe(*clientlist.Info)     {}
+func (w *world) LeaveLobby()                   {}
+func (w *world) SetLoggedIn(bool)              {}
+func (w *world) BeforeWait() <-chan struct{}   { return nil }
+func (w *world) OpenSpool() io.ReadWriteCloser { return &w.spool }
+func (w *world) HangUp()                       { w.hungUp = true }
 
 var testTable = command.NewTable(kv.Commands(), command.Exec)
 
@@ -71,6 +75,7 @@ func open(t *testing.T) (*Session, *world) {
 	realm := NewRealm(Env{
 		Options: o, Settings: values, Users: w, Node: w, Router: w, Denials: auth.NewLog(&values.Denials, &new(stats.Traffic).Denied),
 		Limits: limits.New(o, func() release.Level { return release.Current }, 32<<20), // two queued commands
+		Memory: mempool.New(128<<20, 0),
 	})
 	return realm.Open(w, Port{Table: testTable}, false), w
 }

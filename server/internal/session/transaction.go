@@ -1,13 +1,15 @@
 package session
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
-	"unsafe"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
+	"diskv/server/internal/mempool"
 	"diskv/shard"
 )
 
@@ -17,24 +19,29 @@ const ErrDiscarded = "EXECABORT Transaction discarded because of: "
 // Transaction holds the queued commands and watched keys of a connection. Its memory
 // has the same limit as one command.
 type Transaction struct {
-	Open     bool               // after MULTI, until EXEC or DISCARD
-	Failed   bool               // a command could not be queued
-	Selects  bool               // Queue has a SELECT
-	DB       uint8              // is selected after Queue
-	Queue    []*command.Command // in order
-	Count    int                // commands for the store in Queue
-	ArgBytes int                // of the arguments in Queue
+	Open     bool  // after MULTI, until EXEC or DISCARD
+	Failed   bool  // a command could not be queued
+	Selects  bool  // Queue has a SELECT
+	DB       uint8 // is selected after Queue
+	Queue    Queue
+	Count    int // commands for the store in Queue
+	ArgBytes int // of the arguments in Queue
+	Has      Contents
+	key      []byte // the first one of these commands
 
 	Watched []kv.Watched
 	known   map[databaseKey]bool // the same keys
 
-	Keyed   bool // in a sharded group: the transaction has keys, all of them in Shard
-	Shard   shard.ID
-	bytes   int   // approximate size of the DISKV.EXEC
-	index   int   // bytes of known
-	counted int64 // its part of [Queues]
+	Keyed      bool // in a sharded group: the transaction has keys, all of them in Shard
+	Shard      shard.ID
+	bytes      int   // approximate size of the DISKV.EXEC
+	watchBytes int   // the memory of Watched and known
+	counted    int64 // its part of the pool
+}
 
-	countedWatches int64 // the part of counted for Watched
+// Contents tells which kinds of commands a queue has, so that EXEC rarely needs a look at each one.
+type Contents struct {
+	Write, Growth, Script, ScriptFlush bool
 }
 
 type databaseKey struct {
@@ -45,23 +52,21 @@ type databaseKey struct {
 // bytesPerArgument is the overhead of an argument.
 const bytesPerArgument = 32
 
-// Memory returns the approximate memory of the transaction in bytes.
-func (tx *Transaction) Memory() int {
-	return tx.bytes + tx.index + len(tx.Queue)*int(unsafe.Sizeof(command.Command{}))
-}
+const errWatchesFull = "OOM the watched keys of all clients have filled their memory: watch fewer keys, or raise --max-memory"
 
-// takes adds the size of more arguments to the transaction. It returns false if they do
-// not fit.
-func (tx *Transaction) takes(args [][]byte, room int) bool {
+// Memory returns the approximate memory of the transaction in bytes, without its part in the spool.
+func (tx *Transaction) Memory() int { return tx.Queue.bytes + tx.watchBytes }
+
+// Size returns the approximate size of the DISKV.EXEC.
+func (tx *Transaction) Size() int { return tx.bytes }
+
+// sizeOf returns the size of some arguments in a transaction.
+func sizeOf(args [][]byte) int {
 	n := bytesPerArgument
 	for _, a := range args {
 		n += len(a) + bytesPerArgument
 	}
-	if tx.bytes+n > room {
-		return false
-	}
-	tx.bytes += n
-	return true
+	return n
 }
 
 // InShard adds a shard to the transaction. It returns false if the transaction is bound
@@ -74,23 +79,13 @@ func (tx *Transaction) InShard(id shard.ID, sharded bool) bool {
 	return true
 }
 
-// Args returns the DISKV.EXEC command for the transaction.
+// Args returns the DISKV.EXEC command for a transaction that is in memory.
 func (tx *Transaction) Args() [][]byte {
-	var key []byte
-	if len(tx.Watched) > 0 {
+	key := tx.key
+	if len(tx.Watched) > 0 && len(tx.Watched[0].Key) > 0 {
 		key = tx.Watched[0].Key
 	}
-	commands := make([][][]byte, 0, tx.Count)
-	for _, q := range tx.Queue {
-		if q.Handler != "" {
-			continue
-		}
-		commands = append(commands, q.Args)
-		if len(key) == 0 {
-			key = q.Request.Key
-		}
-	}
-	return kv.TransactionArgs(key, tx.Watched, commands)
+	return kv.TransactionArgs(key, tx.Watched, tx.Queue.forStore())
 }
 
 // Share makes the queued commands parts of the result of Args. When those arguments move into their encoding, the queue then
@@ -100,14 +95,12 @@ func (tx *Transaction) Share(args [][]byte) {
 	if !ok {
 		return
 	}
-	for _, q := range tx.Queue {
-		if q.Handler != "" {
-			continue
+	tx.key = nil
+	for place, q := range tx.Queue.All() {
+		if q.Handler == "" {
+			tx.Queue.Replace(place, commands[0])
+			commands = commands[1:]
 		}
-		q.Args = commands[0]
-		q.Request.Command.Args = commands[0]
-		q.Request.Key = nil
-		commands = commands[1:]
 	}
 }
 
@@ -126,31 +119,43 @@ func (s *Session) Queues(cmd *command.Command) bool {
 	return cmd.Named == nil || cmd.Named.Flags&kv.Immediate == 0
 }
 
-// Enqueue adds a copy of a command to the open transaction, unless that is full. db is selected after the command.
+// Enqueue adds a command to the open transaction, unless that is full. db is selected after the command.
 func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	tx, most := &s.Tx, s.realm.Limits.Now()
-	if len(tx.Queue) >= most.Queued {
+	if tx.Queue.Len() >= most.Queued {
 		return s.realm.Limits.QueueFull()
 	}
-	if !tx.takes(cmd.Args, most.Room()) {
+	size := sizeOf(cmd.Args)
+	if tx.bytes+size > most.Room() {
 		return s.realm.Limits.NoRoom()
 	}
-	if refusal := s.realm.Queues.grow(tx, tx.Memory()); refusal != "" {
+	tx.bytes += size
+	tx.Queue.add(cmd, size)
+	if refusal := tx.Queue.fit(s.realm.Memory, s.conn); refusal != "" {
+		tx.Queue.release(s.realm.Memory) // EXEC will abort
+		tx.Queue = Queue{}
 		return refusal
 	}
 	if cmd.Handler == "" {
 		tx.Count++
+		if len(tx.key) == 0 {
+			tx.key = bytes.Clone(cmd.Request.Key) // it would keep its value in memory
+		}
 	}
 	for _, arg := range cmd.Args {
 		tx.ArgBytes += len(arg)
 	}
 	tx.DB = db
 	tx.Selects = tx.Selects || cmd.Spec == command.Select
-	tx.Queue = append(tx.Queue, new(*cmd))
 	s.State.queued++
 	s.State.queuedBytes = tx.Memory()
 	s.Show()
 	return ""
+}
+
+// LoadQueue brings all commands of the transaction into memory. The connection has paid for them.
+func (s *Session) LoadQueue() error {
+	return s.Tx.Queue.load(func() resp.Limits { return s.realm.Limits.Now().Reader() })
 }
 
 // Abort makes an open transaction fail because of a refused command. It returns the error
@@ -169,8 +174,9 @@ func (s *Session) Abort(cmd *command.Command) string {
 
 // EndTransaction ends the transaction and removes all watched keys.
 func (s *Session) EndTransaction() {
-	if s.Tx.counted != 0 {
-		s.realm.Queues.release(&s.Tx)
+	if s.Tx.Size() > smallTransaction || s.Tx.counted != 0 {
+		s.Tx.Queue.release(s.realm.Memory)
+		s.realm.Memory.Add(mempool.Watches, -s.Tx.counted)
 	}
 	s.Tx = Transaction{}
 	s.State.queued = 0
@@ -198,22 +204,20 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 
 // Watch makes the next EXEC depend on keys from Unwatched. token is their reply to DISKV.WATCH.
 func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
-	tx, room := &s.Tx, s.realm.Limits.Now().Room()
-	bytes, index := tx.bytes, tx.index
-	if !tx.takes(keys, room) {
+	tx := &s.Tx
+	size := sizeOf(keys) + (2*len(keys)+1)*bytesPerArgument // with the tokens
+	if tx.bytes+size > s.realm.Limits.Now().Room() {
 		return s.realm.Limits.NoRoom()
 	}
-	if !tx.takes(make([][]byte, 2*len(keys)), room) {
-		return s.realm.Limits.NoRoom()
+	memory := tx.watchBytes + size + sizeOf(keys) + len(keys)*bytesPerArgument // with known
+	if memory > smallTransaction {
+		if added := s.realm.Memory.TryAdd(mempool.Watches, int64(memory)-tx.counted); !added {
+			return errWatchesFull
+		}
+		tx.counted = int64(memory)
 	}
-	for _, key := range keys {
-		tx.index += len(key) + 2*bytesPerArgument
-	}
-	if refusal := s.realm.Queues.watch(tx, tx.Memory()); refusal != "" {
-		tx.bytes = bytes
-		tx.index = index
-		return refusal
-	}
+	tx.bytes += size
+	tx.watchBytes = memory
 	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())
 	if tx.known == nil {
 		tx.known = make(map[databaseKey]bool, len(keys))
