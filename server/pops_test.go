@@ -72,7 +72,7 @@ func TestWaitingBatchesOfPopsHaveAShareOfTheMemory(t *testing.T) {
 			return g.slotsOf(0, func() { c.exchangeAll(strings.Repeat("BLPOP q 0, ", 10) + "PING") })
 		}
 		var workers []*conn
-		for i := range 50 { // each keeps about 120 KiB
+		for i := range 80 { // each keeps about 120 KiB
 			c.do(fmt.Sprintf("RPUSH q%d job", i))
 			workers = append(workers, g.dial(0))
 			require.NoError(t, workers[i].SendRaw(strings.Repeat(fmt.Sprintf("BLPOP q%d 0\r\n", i), 128), 0))

@@ -195,7 +195,7 @@ func TestShortCommandsCountWithTheirMemory(t *testing.T) {
 		g, c := startSmall(t)
 		counts := slices.Repeat([]string{"INCR n"}, 900)
 		require.EqualValues(t, 1, g.slotsOf(0, func() { c.pipeline(counts...) }))
-		g.sendWithoutReading(8, strings.Repeat(rotation, 500)) // their batches stay
+		g.sendWithoutReading(24, strings.Repeat(rotation, 500)) // their batches stay
 		time.Sleep(100 * time.Millisecond)
 		require.Greater(t, g.slotsOf(0, func() { c.pipeline(counts...) }), int64(1))
 	})
