@@ -3,8 +3,6 @@ package settle
 import (
 	"hash/crc32"
 	"slices"
-
-	"diskv/internal/redis/resp"
 )
 
 // Footprint is a command that can list the keys which it may read or change.
@@ -53,29 +51,29 @@ func (u *Unread) addKey(key []byte) {
 
 // MayChange reports whether a write may change one of the keys.
 func (u *Unread) MayChange(write Footprint) bool {
-	if u.IsEmpty() {
-		return false
-	}
-	overlaps := false
-	named := write.Footprint(func(key []byte) {
-		_, found := slices.BinarySearch(u.sums, SumOf(key))
-		overlaps = overlaps || found || u.all
-	})
+	overlaps, named := u.compare(write)
 	return overlaps || !named
 }
 
-// DeclaredKeys is a call of a script, as the [Footprint] of a failed read. If that stood for all keys, one script that is retried
-// would stop each write of a shared connection.
-type DeclaredKeys [][]byte
+// compare reports whether a write names one of the keys, and whether it names all that it may change.
+func (u *Unread) compare(write Footprint) (overlaps, named bool) {
+	if u.IsEmpty() {
+		return false, true
+	}
+	named = write.Footprint(func(key []byte) {
+		_, found := slices.BinarySearch(u.sums, SumOf(key))
+		overlaps = overlaps || found || u.all
+	})
+	return overlaps, named
+}
+
+// Keys is the [Footprint] of a failed write that names these keys, and may read others too. If that stood for all keys, one script that
+// is retried would stop each write of a shared connection.
+type Keys [][]byte
 
 // Footprint implements [Footprint].
-func (call DeclaredKeys) Footprint(visit func(key []byte)) (named bool) {
-	const firstKey = 3 // behind the command, the script and the number of keys
-	if len(call) <= firstKey {
-		return true
-	}
-	n, _ := resp.ParseInt(call[firstKey-1])
-	for _, key := range call[firstKey:][:min(max(n, 0), int64(len(call)-firstKey))] {
+func (keys Keys) Footprint(visit func(key []byte)) (named bool) {
+	for _, key := range keys {
 		visit(key)
 	}
 	return true

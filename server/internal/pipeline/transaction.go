@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
@@ -30,7 +31,9 @@ func (p *Pipeline) queue(cmd *command.Command) {
 		refusal = p.session.Enqueue(cmd, p.selectedAfter(cmd, p.session.Tx.DB))
 	}
 	if refusal != "" {
-		p.session.Tx.Failed = true
+		tx := &p.session.Tx
+		tx.Failed = true
+		tx.Has.Unwritable = tx.Has.Unwritable || strings.HasPrefix(refusal, verdict.Misconf)
 		p.executor.reject(&cmd.Request, refusal)
 		return
 	}
@@ -164,6 +167,7 @@ func (p *Pipeline) Exec() {
 	switch {
 	case tx.Failed:
 		p.replies.Fail(errAborted)
+		p.replies.stop.noteAborted(&tx)
 	case full:
 		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:
