@@ -8,11 +8,11 @@ import (
 // Only the log can protect a script from eviction, and EVALSHA_RO never goes through it. So the member logs a SCRIPT EXISTS for
 // such calls, which counts as a use there. Nobody waits for it.
 
-func (k *scripting) noteUse(sha string) {
-	if k.uses == nil {
-		k.uses = map[string]struct{}{}
+func (s *scripting) noteUse(sha string) {
+	if s.uses == nil {
+		s.uses = map[string]struct{}{}
 	}
-	k.uses[sha] = struct{}{}
+	s.uses[sha] = struct{}{}
 }
 
 // TakeScriptUses returns the command that tells the group about the scripts which calls outside the log have used, or nil.

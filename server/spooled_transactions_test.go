@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -77,5 +78,22 @@ func TestGroupsThatForwardLargeWritesToEachOtherBothGoOn(t *testing.T) {
 			}
 		}
 		sending.Wait()
+	})
+}
+
+func TestAGroupThatIsDownDelaysNoLargeWriteToAnother(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := startCluster(t, 2, forwarding, leastMemory)
+		g, own, other, value := c.groups[0], c.keyOf(1), c.keyOf(2), strings.Repeat("v", 2<<20)
+		for i := range c.groups[1].nodes {
+			c.groups[1].stop(i)
+		}
+		for range 4 {
+			require.NoError(t, g.dial(0).Send("SET", other, value))
+		}
+		begun := time.Now()
+		require.Equal(t, "OK", g.dial(0).args("SET", own, value))
+		require.Less(t, time.Since(begun), 2*time.Second)
 	})
 }

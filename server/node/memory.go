@@ -20,6 +20,7 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	}
 	heap := HeapBytes(r)
 	facts := reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()}
+	facts.Working = r.Paused()
 	if store, ok := r.Machine().(datadir.Store); ok {
 		facts.Partial = store.PartialShardBytes()
 		facts.Borrowed = store.LendToScripts(n.reserve.Lendable())

@@ -176,6 +176,26 @@ func (c *Conn) endCommand() {
 	}
 }
 
+// AwaitOthers precedes a wait for another group, which may be down. After a moment, no other client waits for the memory of this
+// one's commands. They keep only their arguments and one encoding meanwhile. The wait ends with stop.
+func (c *Conn) AwaitOthers() (stop func()) {
+	a := &c.charge.account
+	bytes := a.Bytes()
+	if bytes == 0 {
+		return func() {}
+	}
+	parked := make(chan struct{})
+	timer := time.AfterFunc(lookAgain, func() {
+		a.Park(bytes / Copies * 2)
+		close(parked)
+	})
+	return func() {
+		if stopped := timer.Stop(); !stopped {
+			<-parked
+		}
+	}
+}
+
 // withdraw gives up the connection's place in its queue.
 func (c *Conn) withdraw() {
 	if c.charge.granted != nil {

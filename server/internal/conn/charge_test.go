@@ -4,6 +4,7 @@ package conn
 
 import (
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -98,6 +99,19 @@ func TestASlowSenderGivesUpItsMemory(t *testing.T) {
 		time.Sleep(arrivalTime + lookAgain)
 		require.LessOrEqual(t, pool.Memory.Total(), int64(Copies*5<<20), "at most one keeps its reservation")
 		require.Positive(t, pool.Memory.Used(mempool.Backlog))
+	})
+}
+
+func TestASlowSenderOutlastsACrowdInTheSpool(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		pool, command := startFullPool(t), commandOf("slow", largeCommand)
+		slow := crowd(t, pool, 1, command[:100], nil)[0]
+		crowd(t, pool, 6, commandOf("call", 4<<20), func(*Conn) { time.Sleep(2 * stallTime) })
+		for part := range slices.Chunk([]byte(command[100:]), largeCommand/20) {
+			time.Sleep(time.Second)
+			slow.send(string(part))
+		}
+		require.Equal(t, "slow", slow.next())
 	})
 }
 

@@ -97,7 +97,7 @@ func (in *Input) spoolRemainder() error {
 		if in.exceedsLimit(in.ahead.size()) {
 			return in.refuseOversized()
 		}
-		if in.arrival.stalls() && in.held.Load()+in.ahead.size() > countedCommand && in.pool.hasTooMuchInput() {
+		if in.wastesSpace() {
 			return in.evict()
 		}
 		n, err := in.receive(buf)
@@ -120,9 +120,15 @@ func (in *Input) spoolRemainder() error {
 	}
 }
 
-// hasTooMuchInput reports whether the input that waits for its senders would exceed its memory without the spool.
-func (p *Pool) hasTooMuchInput() bool {
-	return p.Memory.Used(mempool.Backlog)+p.spool.bytes.Load() > p.Memory.Limit(mempool.Backlog)
+// wastesSpace reports whether a command that was set aside takes what others need. A slow one may keep its part of the spool.
+func (in *Input) wastesSpace() bool {
+	memory := in.pool.Memory
+	lacking := memory.Used(mempool.Backlog) - memory.Limit(mempool.Backlog)
+	if in.held.Load() > 0 && in.arrival.stalls() && lacking > 0 {
+		return true
+	}
+	isLong := in.held.Load()+in.ahead.size() > countedCommand
+	return isLong && in.silence >= stallTime && lacking+in.pool.spool.bytes.Load() > 0
 }
 
 func (in *Input) evict() error {

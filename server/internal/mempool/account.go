@@ -9,7 +9,7 @@ import (
 // command, and would never admit one that exceeds the limit. So one account of each kind may overdraw: it gets whatever it asks for.
 //
 // Invariants:
-//  1. A kind grows only within its limit, apart from the overdrawn account and from [Account.Yield].
+//  1. A kind grows only within its limit, apart from the overdrawn account, and those that have yielded or were parked.
 //  2. While a client waits, some account of its kind is overdrawn. That one never waits, so it ends unless its client stalls.
 //  3. Clients get their memory in the order of their requests. Those that have some already come first, so that they can free it.
 
@@ -21,6 +21,8 @@ type Account struct {
 	kind    Kind
 	bytes   int64
 	request *list.Element // nil: it does not wait
+
+	parked int64 // the bytes with which it counts as Backlog instead; guarded by the lock of the pool
 }
 
 // request is the place of an account in its queue.
@@ -54,6 +56,7 @@ func (a *Account) TryGrow(k Kind, bytes int64) bool {
 	p := a.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	a.unpark()
 	if a.bytes == 0 {
 		a.kind = k
 	}
@@ -70,6 +73,7 @@ func (a *Account) Grow(k Kind, bytes int64) (granted <-chan struct{}) {
 	p := a.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	a.unpark()
 	a.moveTo(k)
 	q := &p.queues[k]
 	if bytes <= a.bytes || q.overdrawn == a || q.requests.Len() == 0 && a.fits(bytes) {
@@ -104,6 +108,7 @@ func (a *Account) Shrink(bytes int64) {
 	p := a.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	a.unpark()
 	a.set(bytes)
 	a.endOverdraft()
 	p.admitAll()
@@ -121,7 +126,32 @@ func (a *Account) Yield() {
 	p.admit(a.kind)
 }
 
+// Park lets an account count as some bytes of [Backlog] until its next change, if the pool has them. Nobody waits for it then. Any goroutine
+// may call it, while the account neither waits nor changes.
+func (a *Account) Park(bytes int64) {
+	p := a.pool
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fits := p.Used(Backlog)+bytes <= p.Limit(Backlog) || bytes <= p.Unclaimed()
+	if a.parked != 0 || bytes == 0 || !fits {
+		return
+	}
+	a.endOverdraft()
+	p.Add(a.kind, -a.bytes)
+	p.Add(Backlog, bytes)
+	a.parked = bytes
+	p.admitAll()
+}
+
 // The callers of the following methods hold the lock.
+
+func (a *Account) unpark() {
+	if a.parked != 0 {
+		a.pool.Add(Backlog, -a.parked)
+		a.pool.Add(a.kind, a.bytes)
+		a.parked = 0
+	}
+}
 
 func (a *Account) fits(bytes int64) bool {
 	return a.pool.Used(a.kind)-a.bytes+bytes <= a.pool.Limit(a.kind)

@@ -68,6 +68,19 @@ func TestFreedDataAdmitsWaitingClients(t *testing.T) {
 	require.True(t, isClosed(granted))
 }
 
+func TestNobodyWaitsForAParkedAccount(t *testing.T) {
+	p, holder, _ := fullQueue(t)
+	late := p.Open()
+	granted := late.Grow(Commands, mib)
+	holder.Park(p.Limit(Backlog) + 1)
+	require.False(t, isClosed(granted), "the pool cannot hold it")
+	holder.Park(mib)
+	require.True(t, isClosed(granted))
+	require.EqualValues(t, 2*mib+1, p.Total())
+	holder.Shrink(0)
+	require.EqualValues(t, mib+1, p.Total())
+}
+
 // client sends commands whose size it reveals in steps.
 type client struct {
 	Account

@@ -28,7 +28,7 @@ const (
 
 // The other passing kinds.
 const (
-	Backlog      = queues + iota // input that waits for its sender, or for an earlier command
+	Backlog      = queues + iota // input that waits for its sender, an earlier command or another group
 	Transactions                 // open ones
 	Replies                      // unsent ones, and reservations for those of running writes
 	Messages                     // unsent ones
@@ -160,11 +160,12 @@ func (p *Pool) Unclaimed() int64 {
 	return (p.free.Load()-p.old.Load()-p.sum(firstLasting, kinds))/2 - p.sum(0, firstLasting)
 }
 
-// lastingShare returns the bytes for the lasting kinds. They may displace pages of the program, which the kernel reclaims before it
-// kills a process. The collector then works harder, but a refusal would be worse.
+// lastingShare returns the bytes for the lasting kinds. Up to the memory of the connections of a fleet, they may displace pages of the
+// program, which the kernel reclaims before it kills a process. The collector then works harder, but a refusal would be worse.
 func (p *Pool) lastingShare() int64 {
-	const programBytes = 24 << 20
-	return (p.free.Load() + programBytes) / 4 * 3
+	const programBytes, fleetBytes = 24 << 20, 64 << 20
+	free := p.free.Load()
+	return max(free/4*3, min((free+programBytes)/4*3, fleetBytes))
 }
 
 // Limit returns the bytes that a kind may have now.

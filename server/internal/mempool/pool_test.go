@@ -26,17 +26,17 @@ func TestPassingKindsShareHalfOfWhatTheLastingOnesLeave(t *testing.T) {
 }
 
 func TestLastingKindsLeaveRoomForInput(t *testing.T) {
-	p := New(1024*mib, 176*mib)
+	p := New(1024*mib, 200*mib)
 	require.EqualValues(t, 150*mib/ConnectionBytes, p.MaxClients())
 	require.True(t, p.TryAdd(Watches, 50*mib))
 	require.False(t, p.TryAdd(Connections, 100*mib+1))
 	require.True(t, p.TryAdd(Connections, 100*mib))
-	require.EqualValues(t, 13*mib, p.Limit(Commands))
+	require.EqualValues(t, 25*mib, p.Limit(Commands))
 	require.EqualValues(t, 150*mib, p.Total())
 }
 
 func TestTrackingGivesWayToConnections(t *testing.T) {
-	p := New(1024*mib, 176*mib)
+	p := New(1024*mib, 200*mib)
 	require.True(t, p.TryAdd(Tracking, 128*mib))
 	require.True(t, p.TryAdd(Connections, 100*mib))
 	require.EqualValues(t, 50*mib, p.Limit(Tracking))
@@ -48,4 +48,8 @@ func TestOnlyPassingKindsGiveWayToOldValues(t *testing.T) {
 	p.Resize(200*mib, 150*mib)
 	require.EqualValues(t, 25*mib, p.Limit(Commands))
 	require.Equal(t, clients, p.MaxClients())
+}
+
+func TestAFullMemberOf256MiBAdmitsAFleet(t *testing.T) {
+	require.Greater(t, New(256*mib, 60*mib).MaxClients(), int64(5000))
 }

@@ -65,6 +65,7 @@ func (e *executor) queuesAtReplica(req *command.Request, d route.Destination) bo
 func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	begun := time.Now()
 	defer e.noteStall(begun)
+	defer e.conn.AwaitOthers()()
 	switch {
 	case e.replies.stop.Invitation() != "":
 		return e.member.Router.View().Locate(p)

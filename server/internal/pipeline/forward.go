@@ -119,6 +119,7 @@ func (e *executor) forwardPart(reqs []request, overtaken bool) {
 	if e.outlastsMoves() { // such a client repeats each command by itself
 		e.moveWaits.Reset()
 	}
+	defer e.conn.AwaitOthers()()
 	e.member.Router.ForwardPipelined(commands, len(reqs) == 1 && reqs[0].Fresh, &e.moveWaits, relay, answer)
 }
 

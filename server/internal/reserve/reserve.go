@@ -57,6 +57,7 @@ type Facts struct {
 	Partial  int64 // the received part of the shards that arrive now
 	Borrowed int64 // the used part of [Reserve.Lendable]
 	Saving   bool  // it writes a snapshot
+	Working  bool  // a long command has paused, with its working memory
 	Loading  bool  // it builds a state that Data does not count yet
 }
 
@@ -85,7 +86,7 @@ type Reserve struct {
 	collections uint64
 	fewestGaps  int64 // since the last collection; the heap can use the others
 	free        int64 // at the last collection
-	blurred     bool  // a snapshot or a cache has had memory since the last collection, which nobody can count exactly
+	blurred     bool  // a snapshot, a long command, a cache or large replies have had memory since the last collection, which nobody can count exactly
 	holdSaves   bool  // see [Hold.Saved]
 	defragments bool  // a copy of gaps.pending
 	heapRoom    int64 // the largest Data that the last collection would not have found pressed; 0: not known
@@ -181,7 +182,8 @@ func (r *Reserve) Update(now time.Duration, f Facts) {
 	r.freed = r.freed || r.facts.Saving && !f.Saving
 	r.lookAt = now + interval
 	r.facts = f
-	r.blurred = r.blurred || f.Saving || f.Loading || f.Borrowed > r.limit/growthShare
+	inexact := max(f.Borrowed, r.pool.Used(mempool.Replies)/2)
+	r.blurred = r.blurred || f.Saving || f.Loading || f.Working || inexact > r.limit/growthShare
 	var ended []*Hold
 	if r.gauge != nil {
 		ended = r.watchHeap(now)

@@ -82,6 +82,29 @@ func TestThePoolNeverLowersTheDataLimit(t *testing.T) {
 	require.Equal(t, free, m.Pool().Free())
 }
 
+func TestTheCopiesOfLargeRepliesDoNotLowerTheDataLimit(t *testing.T) {
+	m := newMember(700)
+	m.collect(700)
+	room := m.DataRoom()
+	m.Pool().Watch(mempool.Replies, func() int64 { return 50 * mib })
+	m.update()
+	for range 3 {
+		m.collect(900)
+	}
+	require.Equal(t, room, m.DataRoom())
+}
+
+func TestTheWorkingMemoryOfACommandDoesNotLowerTheDataLimit(t *testing.T) {
+	m := newMember(700)
+	m.collect(700)
+	room := m.DataRoom()
+	m.Working = true
+	for range 3 {
+		m.collect(900)
+	}
+	require.Equal(t, room, m.DataRoom())
+}
+
 func TestASmallMemberHasHalfOfItsMemoryForData(t *testing.T) {
 	var f fit
 	for range 2 {
