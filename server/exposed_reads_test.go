@@ -136,21 +136,3 @@ func TestAnEarlierLevelLogsTheReadsOfSmallValues(t *testing.T) {
 		require.Equal(t, []string{"OK", "30000", "1"}, c.pipeline("RENAME visitors taken", read, "DEL taken"))
 	})
 }
-
-func TestNoPipelineDeletesWhatALowDiskHasRefusedToFetch(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startLowGroup(t)
-		c := g.dialLeader()
-		c.do("RPUSH jobs a b")
-		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
-		const fetch = "EVAL return({redis.call(ARGV[1],KEYS[1],0,-1),redis.call(ARGV[2],KEYS[2])}) 2 jobs n LRANGE INCR"
-		for _, lines := range [][]string{{fetch}, {"SORT jobs ALPHA"}, {"MULTI", "LRANGE jobs 0 -1", "INCR n", "EXEC"}} {
-			replies := c.pipeline(append(lines, "DEL jobs", "DEL other")...)
-			require.Contains(t, strings.Join(replies, " "), "MISCONF")
-			require.Equal(t, []string{keptUnread, "0"}, replies[len(lines):], lines)
-		}
-		replies := c.pipeline(fetch, "EVAL return(redis.call(ARGV[1],KEYS[1])) 1 jobs LPOP")
-		require.NotContains(t, replies[1], "ERR", "a worker on the same connection goes on")
-	})
-}

@@ -33,16 +33,6 @@ func (f footprint) Footprint(visit func(key []byte)) (named bool) {
 	return f.catalog.Footprint(f.args, visit)
 }
 
-// declaredKeys returns the KEYS of a call of a script.
-func declaredKeys(call [][]byte) settle.Keys {
-	const firstKey = 3 // behind the command, the script and the number of keys
-	if len(call) <= firstKey {
-		return nil
-	}
-	n, _ := resp.ParseInt(call[firstKey-1])
-	return call[firstKey:][:min(max(n, 0), int64(len(call)-firstKey))]
-}
-
 // noteRead takes the reply that a command of the queue gets.
 func (c *Conn) noteRead(cmd *command, reply []byte) {
 	isRead := cmd.traits.Read || cmd.traits.Query || cmd.verb == exec && !cmd.write && !cmd.aborts
@@ -50,7 +40,7 @@ func (c *Conn) noteRead(cmd *command, reply []byte) {
 		return
 	}
 	if cmd.traits.Script {
-		c.unread.keys.Add(declaredKeys(cmd.args))
+		c.unread.keys.Add(settle.DeclaredKeys(cmd.args))
 	} else {
 		c.unread.keys.Add(footprint{c.Catalog, cmd.args})
 	}

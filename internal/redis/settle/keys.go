@@ -3,6 +3,8 @@ package settle
 import (
 	"hash/crc32"
 	"slices"
+
+	"diskv/internal/redis/resp"
 )
 
 // Footprint is a command that can list the keys which it may read or change.
@@ -51,29 +53,29 @@ func (u *Unread) addKey(key []byte) {
 
 // MayChange reports whether a write may change one of the keys.
 func (u *Unread) MayChange(write Footprint) bool {
-	overlaps, named := u.compare(write)
-	return overlaps || !named
-}
-
-// compare reports whether a write names one of the keys, and whether it names all that it may change.
-func (u *Unread) compare(write Footprint) (overlaps, named bool) {
 	if u.IsEmpty() {
-		return false, true
+		return false
 	}
-	named = write.Footprint(func(key []byte) {
+	overlaps := false
+	named := write.Footprint(func(key []byte) {
 		_, found := slices.BinarySearch(u.sums, SumOf(key))
 		overlaps = overlaps || found || u.all
 	})
-	return overlaps, named
+	return overlaps || !named
 }
 
-// Keys is the [Footprint] of a failed write that names these keys, and may read others too. If that stood for all keys, one script that
-// is retried would stop each write of a shared connection.
-type Keys [][]byte
+// DeclaredKeys is a call of a script, as the [Footprint] of a failed read. If that stood for all keys, one script that is retried
+// would stop each write of a shared connection.
+type DeclaredKeys [][]byte
 
 // Footprint implements [Footprint].
-func (keys Keys) Footprint(visit func(key []byte)) (named bool) {
-	for _, key := range keys {
+func (call DeclaredKeys) Footprint(visit func(key []byte)) (named bool) {
+	const firstKey = 3 // behind the command, the script and the number of keys
+	if len(call) <= firstKey {
+		return true
+	}
+	n, _ := resp.ParseInt(call[firstKey-1])
+	for _, key := range call[firstKey:][:min(max(n, 0), int64(len(call)-firstKey))] {
 		visit(key)
 	}
 	return true

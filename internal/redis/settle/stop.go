@@ -18,7 +18,6 @@ import (
 //	a redirect                  -                  -                it ends            -
 //	a refusal for a low disk    -                  -                no write           -
 //	a failed read               no write that may change its keys
-//	a fetch on a low disk       no write that names its keys
 //
 // go-redis repeats a whole pipeline after an invitation to retry, so each write that had run would run twice. A subscriber expects to
 // find the writes that preceded a message. Members and proxies repeat a command with all later ones, so none of these may overtake it.
@@ -31,7 +30,6 @@ type Stop struct {
 	resumes bool          // only Resume ends that scope
 	since   time.Duration // of that scope
 	unread  Unread
-	refused Unread        // see NoteLowDisk
 	readAt  time.Duration // of the last failed read
 }
 
@@ -166,28 +164,8 @@ func (s *Stop) NoteRead(read Footprint, reply []byte, now time.Duration) {
 	}
 }
 
-// NoteLowDisk follows Note for a write that returns values, and that a low disk has refused. Later scripts still run, because
-// workers drain their queues with them, perhaps on the connection of a producer.
-func (s *Stop) NoteLowDisk(fetch Footprint, now time.Duration) {
-	fetch.Footprint(s.refused.addKey)
-	s.readAt = now
-}
-
-func (s *Stop) hasUnread() bool { return !s.unread.IsEmpty() || !s.refused.IsEmpty() }
-
-func (s *Stop) forgetUnread() {
-	s.unread = Unread{}
-	s.refused = Unread{}
-}
-
-// changesUnread reports whether a write must wait until the client has seen a failed read.
-func (s *Stop) changesUnread(write Footprint) bool {
-	overlaps, _ := s.refused.compare(write)
-	return overlaps || s.unread.MayChange(write)
-}
-
 // IsActive reports whether the stop may refuse a request.
-func (s *Stop) IsActive() bool { return s.scope != nothing || s.hasUnread() }
+func (s *Stop) IsActive() bool { return s.scope != nothing || !s.unread.IsEmpty() }
 
 // Refusal returns the error for a request that must not run, or nothing.
 func (s *Stop) Refusal(r Request, now time.Duration) string {
@@ -196,7 +174,7 @@ func (s *Stop) Refusal(r Request, now time.Duration) string {
 		return s.refusal
 	case s.scope == messages && r.Publishes && now-s.since <= maxHeldMessages:
 		return s.refusal
-	case r.Changes && s.changesUnread(r.Keys):
+	case r.Changes && s.unread.MayChange(r.Keys):
 		return ErrUnread
 	}
 	return ""
@@ -224,11 +202,11 @@ func (s *Stop) endScope() {
 }
 
 // AwaitsSilence reports whether the stop needs to know where the pipeline ends.
-func (s *Stop) AwaitsSilence() bool { return s.scope != nothing && !s.resumes || s.hasUnread() }
+func (s *Stop) AwaitsSilence() bool { return s.scope != nothing && !s.resumes || !s.unread.IsEmpty() }
 
 // Silence notes that the client has sent nothing for a [Gap].
 func (s *Stop) Silence() {
-	s.forgetUnread()
+	s.unread = Unread{}
 	if !s.resumes {
 		s.endScope()
 	}
@@ -238,7 +216,7 @@ func (s *Stop) Silence() {
 // connection. It returns whether the connection must end, because its library may repeat any write.
 func (s *Stop) CaughtUp(now time.Duration) (ends bool) {
 	if now-s.readAt > maxStop {
-		s.forgetUnread()
+		s.unread = Unread{}
 	}
 	if s.resumes || now-s.since <= maxStop {
 		return false

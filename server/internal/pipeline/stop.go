@@ -5,7 +5,6 @@ import (
 	"diskv/internal/redis/settle"
 	"diskv/internal/redis/verdict"
 	"diskv/server/internal/command"
-	"diskv/server/internal/session"
 )
 
 // stop connects the [settle.Stop] of a pipeline with its connection and its clock.
@@ -46,30 +45,11 @@ func (s *stop) noteRequest(req *command.Request, reply []byte) {
 	switch now := s.member.Node.Uptime(); {
 	case req.OnlyReads():
 		s.NoteRead(&req.Prepared, reply, now)
-	case settle.FailsLikeARead(reply):
-		s.NoteRead(fetchedBy(req), reply, now)
-	case req.Values > 0 && relay.Code(reply) == verdict.Misconf && !s.session.Tx.Open:
-		s.NoteLowDisk(fetchedBy(req), now)
-	}
-}
-
-// fetchedBy returns the keys that a write may have been meant to read.
-func fetchedBy(write *command.Request) settle.Footprint {
-	if write.Spec == nil || write.Spec == command.Transaction {
-		return &write.Prepared
-	}
-	return settle.Keys(write.Spec.Keys(write.Command.Args))
-}
-
-// noteAborted follows the error of a transaction that a low disk has aborted.
-func (s *stop) noteAborted(tx *session.Transaction) {
-	if !tx.Has.Unwritable || !tx.Queue.InMemory() {
-		return
-	}
-	for q := range s.queued(tx, s.session.State.DB) {
-		if q.Request.Values > 0 {
-			s.NoteLowDisk(fetchedBy(&q.Request), s.member.Node.Uptime())
-		}
+	case !settle.FailsLikeARead(reply):
+	case req.Spec != nil && req.Spec.RunsScript():
+		s.NoteRead(settle.DeclaredKeys(req.Command.Args), reply, now)
+	default:
+		s.NoteRead(&req.Prepared, reply, now)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
@@ -31,9 +30,7 @@ func (p *Pipeline) queue(cmd *command.Command) {
 		refusal = p.session.Enqueue(cmd, p.selectedAfter(cmd, p.session.Tx.DB))
 	}
 	if refusal != "" {
-		tx := &p.session.Tx
-		tx.Failed = true
-		tx.Has.Unwritable = tx.Has.Unwritable || strings.HasPrefix(refusal, verdict.Misconf)
+		p.session.Tx.Failed = true
 		p.executor.reject(&cmd.Request, refusal)
 		return
 	}
@@ -167,7 +164,6 @@ func (p *Pipeline) Exec() {
 	switch {
 	case tx.Failed:
 		p.replies.Fail(errAborted)
-		p.replies.stop.noteAborted(&tx)
 	case full:
 		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:

@@ -42,7 +42,6 @@ type Transaction struct {
 // Contents tells which kinds of commands a queue has, so that EXEC rarely needs a look at each one.
 type Contents struct {
 	Write, Growth, Script, ScriptFlush bool
-	Unwritable                         bool // a low disk has refused a command
 }
 
 type databaseKey struct {
