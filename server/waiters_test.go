@@ -51,6 +51,18 @@ func TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen(t *testing.T) {
 	})
 }
 
+func TestARiderBeforeAWriteThatYieldsRunsOnlyOnce(t *testing.T) {
+	t.Parallel()
+	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
+		t.Helper()
+		c := g.dial(member)
+		g.blockClients(member, 2, "BLPOP", "jobs", "0")
+		misses := c.infoNumber("keyspace_misses")
+		require.Equal(t, "7, nil, OK", c.exchangeAll(pushAll+" a b, GET absent, SET other v"))
+		require.EqualValues(t, 1, c.infoNumber("keyspace_misses")-misses)
+	})
+}
+
 func TestABlockedReaderSeesAnEntryThatItsSlotDeletes(t *testing.T) {
 	t.Parallel()
 	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {

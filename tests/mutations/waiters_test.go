@@ -16,7 +16,7 @@ var ofWaiters = []mutation{
 		"kv", "TestAnEarlierLevelSendsNothingBackForWaiters"},
 	{"a rider sees the elements of blocked workers", "replica/riders.go",
 		"ok && y.Yields(command) {", "ok && y.Yields(command) && !MUTANT {",
-		"server", "TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen"},
+		"server", "TestARiderBeforeAWriteThatYieldsRunsOnlyOnce"},
 	{"the writes behind a guess cannot be sent back", "kv/waiters_forecast.go",
 		"	return adds\n}", "	return adds && !MUTANT\n}",
 		"server", "TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen"},
