@@ -165,6 +165,9 @@ func firstDifference(c comparison, want, got []resp.Value) int {
 // play builds a scene, and runs its cases.
 func (r *Rig) play(at *side, s *scene, in state) (o outcome) {
 	r.build(at, s)
+	if in == hot && r.misplaced(s.shared, hot) != nil { // the log has become due for a snapshot, which has spilled these values
+		r.build(at, s)
+	}
 	if in == cold {
 		r.group.Spill()
 	}
