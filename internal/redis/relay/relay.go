@@ -14,6 +14,7 @@ package relay
 import (
 	"bytes"
 	"strconv"
+	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
@@ -29,6 +30,10 @@ const (
 	// Refund is the option of Revoke that puts back the elements which a pop has taken.
 	Refund = "REFUND"
 )
+
+// GivesUpAfter tells a client that has timed out from one that wants no reply: it closes its connection at least so long after its
+// last byte. The shortest default timeout of a library is a second.
+const GivesUpAfter = 800 * time.Millisecond
 
 // MaxToken is the largest size of a token in bytes.
 const MaxToken = 64

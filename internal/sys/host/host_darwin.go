@@ -45,3 +45,6 @@ func Locked(path string) bool {
 
 // sendQueue returns the written bytes that the other side of a socket has not acknowledged.
 func sendQueue(fd int) (int, error) { return unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NWRITE) }
+
+// receiveQueue returns the bytes of a socket that wait for a read.
+func receiveQueue(fd int) (int, error) { return unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_NREAD) }

@@ -83,3 +83,6 @@ func listsLock(locks string, inode uint64) bool {
 
 // sendQueue returns the written bytes that the other side of a socket has not acknowledged.
 func sendQueue(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.SIOCOUTQ) }
+
+// receiveQueue returns the bytes of a socket that wait for a read.
+func receiveQueue(fd int) (int, error) { return unix.IoctlGetInt(fd, unix.SIOCINQ) }

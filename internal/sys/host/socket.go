@@ -25,6 +25,8 @@ type Socket interface {
 	AwaitHangUp()
 	// Delivered reports whether all written bytes have reached the other side. A reset would discard the others.
 	Delivered() bool
+	// Unread returns the bytes that have arrived, and wait for a read.
+	Unread() int
 	// Control calls f with the file descriptor. It fails for a socket that is closed or has none.
 	Control(f func(fd uintptr)) error
 }
@@ -125,6 +127,11 @@ func (s *kernelSocket) Delivered() bool {
 	queued := 0
 	_ = s.raw.Control(func(fd uintptr) { queued, _ = sendQueue(int(fd)) }) // a closed socket has nothing to lose
 	return queued <= 0
+}
+
+func (s *kernelSocket) Unread() (queued int) {
+	_ = s.raw.Control(func(fd uintptr) { queued, _ = receiveQueue(int(fd)) }) // a closed socket has none
+	return queued
 }
 
 func (s *kernelSocket) AwaitHangUp() { _ = s.raw.Read(HungUp) }

@@ -2,7 +2,6 @@ package sender
 
 import (
 	"slices"
-	"time"
 
 	"diskv/internal/state/origin"
 	"diskv/paxos"
@@ -181,23 +180,27 @@ func (u *uploads) finish(c Command, reply []byte) (repeats bool) {
 	return repeats
 }
 
-// refuseUploads ends the waiting pipelines that arrived before limit. None has a number yet, so
-// none is executed.
-func (s *Sender) refuseUploads(f *Facts, limit time.Duration, o Outcome) {
+// refuseUploads ends some of the waiting pipelines, by their first commands. None has a number yet, so none is executed.
+func (s *Sender) refuseUploads(f *Facts, ends func(*Command) bool, o Outcome) {
 	u := &s.uploads
-	ends := func(pipeline []Command) bool { return !pipeline[0].ForGood && pipeline[0].Since < limit }
-	if u.begun && ends(u.waiting[0]) {
+	var spared *Command // it has begun, and a second question could get another answer
+	if u.begun && ends(&u.waiting[0][0]) {
 		s.endUpload(f, []Command{{Bytes: u.givenUp(), whole: true, ForGood: true}})
+	} else if u.begun {
+		spared = &u.waiting[0][0]
 	}
 	u.waiting = slices.DeleteFunc(u.waiting, func(pipeline []Command) bool {
-		for i := 0; i < len(pipeline) && ends(pipeline); i++ {
+		if &pipeline[0] == spared || !ends(&pipeline[0]) {
+			return false
+		}
+		for i := range pipeline {
 			if c := &pipeline[i]; c.remnant { // a refusal would speak for its whole pipeline
 				s.cfg.Clients.Answer(c.Token, Result{Outcome: Done, Reply: []byte(origin.Incomplete)})
 			} else {
 				s.cfg.Clients.Answer(c.Token, Result{Outcome: o})
 			}
 		}
-		return ends(pipeline)
+		return true
 	})
 }
 

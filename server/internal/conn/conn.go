@@ -75,7 +75,8 @@ type Conn struct {
 	socket  net.Conn
 	raw     host.Socket
 
-	charge charge
+	charge  charge
+	waiting waiting
 
 	polling        *polling
 	pollableRounds int  // rounds since the last one that a poller could not have served

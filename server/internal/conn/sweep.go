@@ -66,6 +66,8 @@ func (p *Pool) Sweep(eachSecond func()) {
 			p.closeTimedOut()
 			p.divideOwn()
 			eachSecond()
+		case <-p.outage:
+			p.markWaiting()
 		case <-p.pushed.Tightened():
 			p.closeBacklogged()
 		case <-p.closed:

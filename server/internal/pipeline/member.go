@@ -182,6 +182,9 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 
 // EndRound runs on the event loop, after it has finished requests.
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
+	if _, known, _ := r.Leader(); !known {
+		m.Node.TickBy(m.Pool.NoteOutage(now))
+	}
 	m.watchPrograms(r, now)
 	m.enterHeldWaits(r)
 	if m.releasesReads(r) {

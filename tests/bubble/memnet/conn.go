@@ -103,6 +103,12 @@ func (c *conn) Delivered() bool {
 	return c.out.size == 0
 }
 
+func (c *conn) Unread() int {
+	c.in.mu.Lock()
+	defer c.in.mu.Unlock()
+	return c.in.size
+}
+
 func (c *conn) AwaitHangUp() {
 	p := c.in
 	p.mu.Lock()

@@ -1,0 +1,74 @@
+package conn
+
+import (
+	"sync/atomic"
+	"time"
+
+	"diskv/internal/redis/relay"
+	"diskv/server/transport"
+)
+
+// While a group has no leader, a client may time out, and send its write again on another connection. The first one must then never
+// run. But a client that wants no reply closes its connection too, only at once. A socket does not tell when it was closed. So during
+// an outage the pool marks the clients that are still there [relay.GivesUpAfter] after their last byte.
+
+const (
+	// markInterval is the time between two looks at the clients during an outage.
+	markInterval = 50 * time.Millisecond
+	// farewellBytes exceeds the record with which TLS ends a connection.
+	farewellBytes = 64
+)
+
+// waiting follows a client that awaits a reply during an outage.
+type waiting struct {
+	unread    int          // bytes in the socket at the last look of the sweeper
+	unreadAt  time.Time    // since when
+	sentBytes atomic.Int64 // of the client, when it had waited for long; 0: it has not
+}
+
+// NoteOutage tells the pool that the member knows no leader now. The event loop calls it in each such round, and again by the
+// uptime that it returns.
+func (p *Pool) NoteOutage(now time.Duration) (next time.Duration) {
+	if now >= p.markAt {
+		p.markAt = now + markInterval
+		signal(p.outage)
+	}
+	return p.markAt
+}
+
+// markWaiting marks the clients that have waited for long.
+func (p *Pool) markWaiting() {
+	for _, c := range p.all() {
+		if t := c.service.Traits(); c.awaitsInput() || t.Waiting || t.Member || c.Gone() {
+			continue
+		}
+		w := &c.waiting
+		if unread := c.raw.Unread(); unread != w.unread {
+			w.unread = unread
+			w.unreadAt = time.Now()
+		}
+		silence := min(time.Since(w.unreadAt), time.Since(c.since)-time.Duration(c.heard.Load()))
+		if silence >= relay.GivesUpAfter {
+			w.sentBytes.Store(c.BytesIn() + int64(w.unread))
+		}
+	}
+}
+
+// CloseIfGivenUp closes the connection if its client has given up in an outage. It returns [Conn.Closed]. Any goroutine may call it.
+func (c *Conn) CloseIfGivenUp() (closed bool) {
+	sent := c.waiting.sentBytes.Load()
+	if sent == 0 || c.Closed() {
+		return c.Closed()
+	}
+	further := c.BytesIn() + int64(c.raw.Unread()) - sent
+	if transport.IsEncrypted(c.socket) {
+		further -= farewellBytes
+	}
+	if further > 0 {
+		c.waiting.sentBytes.CompareAndSwap(sent, 0)
+	} else if c.Gone() {
+		c.closed.Store(true) // its own goroutine closes the socket, which may block
+		c.polling.recall()
+	}
+	return c.Closed()
+}
