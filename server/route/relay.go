@@ -80,18 +80,35 @@ func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.Request
 // Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
 // It returns the number of receivers of each message at the members that answer in time.
 func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
+	return rt.RelayBeside(addrs, commands, func() bool { return false })
+}
+
+// RelayBeside is [Router.Relay], but ends its wait early once hasSilent says that some member has been silent for a while already.
+// Otherwise a publisher that has just come from that member would wait for it a second time.
+func (rt *Router) RelayBeside(addrs []string, commands [][]byte, hasSilent func() bool) []int64 {
 	r := &receipt{receivers: make([]int64, len(commands)), done: make(chan struct{})}
-	if rt.queueRelayed(addrs, commands, r) {
-		select {
-		case <-r.done:
-		case <-time.After(rt.relayPatience()):
-		}
+	if awaits := rt.queueRelayed(addrs, commands, r); awaits {
+		r.await(rt.relayPatience(), hasSilent)
 	}
 	receivers, late := rt.relays.endWait(addrs, r)
 	for _, addr := range late {
 		rt.noteSilence(addr)
 	}
 	return receivers
+}
+
+// await waits for the replies.
+func (r *receipt) await(patience time.Duration, hasSilent func() bool) {
+	for left := patience; left > 0; left -= relayPause {
+		select {
+		case <-r.done:
+			return
+		case <-time.After(min(left, relayPause)):
+		}
+		if hasSilent() {
+			return
+		}
+	}
 }
 
 // endWait marks the members that still owe a reply as late. It returns the receivers so far, and those members.

@@ -93,7 +93,7 @@ func (e *executor) deliver(messages []*request) {
 			commands[i] = resp.AppendCommand(nil, req.Command.Args...)
 		}
 		e.orderMessages()
-		for i, n := range e.member.Router.Relay(others, commands) {
+		for i, n := range e.member.Router.RelayBeside(others, commands, e.member.Subscribers.Directory.HasSilentPeer) {
 			if e.session.CountsAll() {
 				receivers[i] += n
 			}

@@ -249,7 +249,7 @@ func TestWhatCannotMoveFailsSafe(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		tracking, target, monitor := r.connect(), r.connect(), r.connect()
 		tracking.do("HELLO 3")
-		tracking.check("CLIENT TRACKING ON; GET k", "+OK _")
+		tracking.check("CLIENT TRACKING ON BCAST; GET k", "+OK _")
 		target.check("SUBSCRIBE __redis__:invalidate", "*3 $9 subscribe $20 __redis__:invalidate :1")
 		admin.check("SET k v", "+OK")
 		tracking.expect(1, ">2 $10 invalidate *1 $1 k")

@@ -71,6 +71,8 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		{"unknown_results_total", "counter", now.Unknown, "Commands that got UNKNOWNRESULT from the proxy."},
 		{"refused_commands_total", "counter", now.Refused, "Commands that the proxy has given up without executing them."},
 		{"evicted_connections_total", "counter", now.Evicted, "Connections that were closed to free their memory."},
+		{"subscriber_gaps_total", "counter", now.Gaps, "Subscribers that may have missed messages, because their connection to a member ended."},
+		{"unanswered_publishes_total", "counter", now.Unpublished, "PUBLISH commands whose member failed before the reply. Their messages may be lost."},
 	} {
 		name := "diskv_proxy_" + m.name
 		_, _ = fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n%s %d\n", name, m.help, name, m.kind, name, m.value)

@@ -30,6 +30,7 @@ type Options struct {
 	TLS             *certs.Source // toward the members; nil: none
 	Patience        time.Duration // see [proxy.Options]
 	MaxBuffers      int64         // the same
+	CloseOnGap      bool          // the same
 	MaxClients      int
 	ShutdownTimeout time.Duration
 	Logger          *slog.Logger
@@ -80,6 +81,7 @@ type shown struct {
 	level   release.Level
 	trouble time.Duration // since when no member has been ready, or since the last warning
 	warned  bool
+	gaps    int64 // of [proxy.Counts]
 }
 
 // New returns a server that does nothing yet.
@@ -93,7 +95,9 @@ func New(o Options) *Server {
 		s.buffers <- make([]byte, largeBuffer)
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
-	s.core = proxy.New(proxy.Options{Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers})
+	s.core = proxy.New(proxy.Options{
+		Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers, CloseOnGap: o.CloseOnGap,
+	})
 	return s
 }
 
@@ -175,6 +179,7 @@ func (s *Server) tick() (ended bool, err error) {
 	s.reportClusters(members)
 	s.report(members)
 	status := s.core.Status()
+	s.reportGaps(status.Gaps)
 	s.limitHeap(status.Buffers)
 	settled := status.Settling == 0 && (status.Receipts == 0 || !members.Ready())
 	return s.draining && (s.clients == 0 || s.aborted) && settled, members.Refusal()
@@ -207,6 +212,16 @@ func (s *Server) reportClusters(members *proxy.Members) {
 			"addresses", foreign, "own_cluster_id", cluster)
 	}
 	s.shown.cluster, s.shown.foreign = cluster, foreign
+}
+
+// reportGaps logs the subscribers that have lost their member since the last call.
+func (s *Server) reportGaps(total int64) {
+	if fresh := total - s.shown.gaps; fresh > 0 && s.opts.CloseOnGap {
+		s.opts.Logger.Warn("subscribers may have missed messages, so their connections were closed", "connections", fresh)
+	} else if fresh > 0 {
+		s.opts.Logger.Warn("subscribers may have missed messages: add --close-on-gap if they must learn of that", "connections", fresh)
+	}
+	s.shown.gaps = total
 }
 
 // report logs the changes of the group.

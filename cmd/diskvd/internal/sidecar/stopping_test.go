@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/tests/inproc"
 )
 
 func TestAStoppingProxyDeliversTheJobsThatCannotReturn(t *testing.T) {
@@ -58,7 +61,6 @@ func TestAStoppingProxyGivesAnUnprotectedPopTimeForItsReply(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		worker, idle := r.connect(), r.connect()
 		for queue, a := range map[string]*app{"q": worker, "empty": idle} {
-			a.check("CLIENT TRACKING ON", "+OK")
 			a.send("BLPOP " + queue + " 0; BLPOP " + queue + " 0")
 		}
 		r.awaitBlocked(2)
@@ -70,7 +72,7 @@ func TestAStoppingProxyGivesAnUnprotectedPopTimeForItsReply(t *testing.T) {
 		require.NoError(r.t, <-r.ended)
 		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
 		admin.check("LRANGE q 0 -1", "*1 $1 b")
-	})
+	}, inproc.Supporting(release.Fifth))
 }
 
 func TestAStoppingProxyWaitsForABusyWorkerToRead(t *testing.T) {

@@ -1,0 +1,58 @@
+package proxy_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/proxy"
+)
+
+func (s *script) setAll(state string) {
+	for address := range s.states {
+		s.states[address] = state
+	}
+	s.pass(proxy.ProbeInterval)
+}
+
+func TestAWriteThatItsClientHasGivenUpIsRevokedAndNeverSentAgain(t *testing.T) {
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	c.s.setAll("dead")
+	c.cut()
+	c.s.pass(time.Second)
+	c.Gone()
+	c.s.setAll("yes")
+	c.cut()
+	c.s.pass(time.Second)
+	c.greet()
+	c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", ":0")
+	require.True(t, c.Finished())
+}
+
+func TestTheWriteOfAClientThatClosesAtOnceRunsBeforeNewerOnes(t *testing.T) {
+	later := seeded(t, "INCR k")
+	later.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	s := later.s
+	s.setAll("no")
+	first := talk{s.Open(), s}
+	first.say("INCR old")
+	first.Gone()
+	s.pass(2 * time.Second)
+	s.setAll("yes")
+	later.say("INCR new")
+	later.answer("")
+	first.greet()
+	first.answer("DISKV.OP.FRESH .* INCR old", ":1")
+	later.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestAPatientClientOfAHealthyMemberMayCloseItsSendingSide(t *testing.T) {
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	c.s.pass(2 * time.Second)
+	c.InputEnded()
+	c.answer("", ":1")
+	c.hears(":1")
+}
