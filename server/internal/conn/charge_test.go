@@ -178,8 +178,8 @@ func TestACommandKeepsItsMemoryUntilItsBatchEnds(t *testing.T) {
 		p.send(commandOf("call", largeCommand))
 		require.Equal(t, "call", p.next())
 		synctest.Wait()
-		require.GreaterOrEqual(t, pool.Memory.Used(mempool.Uploads), int64(Copies*largeCommand))
+		require.GreaterOrEqual(t, pool.Memory.Total(), int64(Copies*largeCommand))
 		p.conn.EndBatch()
-		require.Zero(t, pool.Memory.Used(mempool.Uploads))
+		require.Zero(t, pool.Memory.Total())
 	})
 }

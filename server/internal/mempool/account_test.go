@@ -45,7 +45,7 @@ func TestClientsGetMemoryInTheOrderOfTheirRequests(t *testing.T) {
 func TestHalfACommandComesBeforeANewOne(t *testing.T) {
 	p, holder, overdrawn := fullQueue(t)
 	late := p.Open()
-	fresh := late.Grow(Commands, mib)
+	fresh := late.Grow(Commands, mib/2)
 	further := holder.Grow(Commands, 10*mib)
 	overdrawn.Yield()
 	require.True(t, isClosed(further))

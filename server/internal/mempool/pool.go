@@ -56,13 +56,14 @@ type rule struct{ floor, ceiling int64 }
 // rulesFor returns the rules for a --max-memory.
 func rulesFor(limit int64) [kinds]rule {
 	const mib = 1 << 20
+	forInput := min(4*mib, limit/128)
 	return [kinds]rule{
-		Commands:     {4 * mib, limit / 8},
-		Uploads:      {4 * mib, limit / 8},
-		Links:        {4 * mib, limit / 8},
+		Commands:     {forInput, limit / 8},
+		Uploads:      {forInput, limit / 8},
+		Links:        {forInput, limit / 8},
 		Backlog:      {min(32*mib, limit/12), limit / 8},
 		Transactions: {2 * mib, limit / 32},
-		Replies:      {min(8*mib, limit/8), limit / 8},
+		Replies:      {min(8*mib, limit/32), limit / 8},
 		Messages:     {min(32*mib, limit/8), limit / 8},
 		LongReads:    {64 * mib, limit / 4},
 
