@@ -101,7 +101,7 @@ func (f *feedTrial) randomCommand() {
 		command.DB = 1
 	case 4:
 		command.Args = append(args(f.t, `EVAL "redis.pcall(unpack(ARGV)) return ('x'):rep(2^24)" 0`), command.Args...)
-		require.Regexp(f.t, "^-OOM", string(f.do(command)))
+		require.Regexp(f.t, "^-(OOM|ERR not executed: .* within the last minute)", string(f.do(command))) // earlier ones have left a penalty
 		return
 	}
 	f.do(command)

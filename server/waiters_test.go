@@ -56,10 +56,10 @@ func TestARiderBeforeAWriteThatYieldsRunsOnlyOnce(t *testing.T) {
 	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
 		t.Helper()
 		c := g.dial(member)
-		g.blockClients(member, 2, "BLPOP", "jobs", "0")
+		g.blockClients(member, 3, "BLPOP", "jobs", "0")
 		misses := c.infoNumber("keyspace_misses")
 		require.Equal(t, "7, nil, OK", c.exchangeAll(pushAll+" a b, GET absent, SET other v"))
-		require.EqualValues(t, 1, c.infoNumber("keyspace_misses")-misses)
+		require.InDelta(t, misses+1, c.infoNumber("keyspace_misses"), 0)
 	})
 }
 

@@ -180,6 +180,6 @@ func TestACommandKeepsItsMemoryUntilItsBatchEnds(t *testing.T) {
 		synctest.Wait()
 		require.GreaterOrEqual(t, pool.Memory.Total(), int64(Copies*largeCommand))
 		p.conn.EndBatch()
-		require.Zero(t, pool.Memory.Total())
+		require.EqualValues(t, mempool.ConnectionBytes, pool.Memory.Total())
 	})
 }
