@@ -20,6 +20,7 @@ type attempt struct {
 	outlasted bool // the read has overdrawn its budget
 	accesses  int  // to keys, counted already
 	riding    bool // see Store.Ride
+	loads     bool // that rider waits for a value on disk, like a logged command
 	memory    int  // the bound of that rider, in bytes
 	skipped   bool // the read goes to a view at once
 }
@@ -120,7 +121,9 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	tries := mayBegin && a.runsOnView()
 	t.running = tries
 	t.outlasted = false
-	if t.riding {
+	if t.riding && t.loads {
+		s.values.Resume(spill.Logged)
+	} else if t.riding {
 		s.values.Resume(spill.Outside)
 	} else if tries {
 		s.values.Resume(spill.Attempt)

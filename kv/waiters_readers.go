@@ -99,7 +99,9 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 	}
 	before, allowance := s.work, s.attempt.units
 	s.attempt.units = maxCatchWork
+	s.attempt.loads = len(w.Keys()) == 1 // the command has just had that value, so it is not lost
 	reply, long := s.ride(nil, w.Command.Append(nil), attemptMemory)
+	s.attempt.loads = false
 	s.attempt.units = allowance
 	c.work += s.work - before
 	s.work = before // no part of the slot's work

@@ -23,7 +23,7 @@ var ofRiders = []mutation{
 		"internal/redis/settle", "TestAllResultsOfFourRequestsKeepTheRules"},
 	{"a write overtakes a rider that has missed its shard", "server/internal/pipeline/exposed_reads.go",
 		"r.isAny || b.ordered", "r.isAny || b.ordered && !MUTANT",
-		"server", "TestReadsKeepTheirPlaceWhileShardsMove"},
+		"server/internal/pipeline", "TestAMemberThatForwardsLogsEachReadBeforeAWrite"},
 	{"a read rides before the write that deletes its key", "server/internal/pipeline/exposed_reads.go",
 		"if first < 0 {", "if first < 0 || MUTANT {",
 		"server", "TestALongReadNeedsNoSpoolIfItsKeyIsDeletedNext"},
