@@ -26,3 +26,6 @@ const BoundedMemberReplies = Sixth
 // BoundedLoggedReads lets the store send a costly read of a pipeline back, with the commands behind it. It also holds the reply to
 // a proxy's read like that to a write.
 const BoundedLoggedReads = Seventh
+
+// ResumedSubscribers lets the members name their messages to each other, and keep them for the subscribers of proxies.
+const ResumedSubscribers = Seventh

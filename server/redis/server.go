@@ -97,6 +97,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command.Command{}))),
 	}
 	srv.broker = pubsub.NewBroker(o.MaxMemoryBytes, srv.memory)
+	srv.broker.OnAnnouncement(handlers.Announcer(router))
 	srv.openServices()
 	if err := srv.openPool(); err != nil {
 		return nil, err

@@ -39,7 +39,8 @@ type relay struct {
 type relayed struct {
 	command []byte
 	receipt *receipt
-	index   int // in the receipt
+	index   int  // in the receipt
+	notice  bool // its loss is not counted
 }
 
 // receipt collects the replies to the commands of one call.
@@ -80,21 +81,24 @@ func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.Request
 // Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
 // It returns the number of receivers of each message at the members that answer in time.
 func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
-	return rt.RelayBeside(addrs, commands, func() bool { return false })
+	return rt.BeginRelay(addrs, commands)(func() bool { return false })
 }
 
-// RelayBeside is [Router.Relay], but ends its wait early once hasSilent says that some member has been silent for a while already.
-// Otherwise a publisher that has just come from that member would wait for it a second time.
-func (rt *Router) RelayBeside(addrs []string, commands [][]byte, hasSilent func() bool) []int64 {
+// BeginRelay is [Router.Relay] in two steps, of which the first never blocks. await ends its wait early once hasSilent says that some
+// member has been silent for a while already. Otherwise a publisher that has just come from that member would wait for it a second time.
+func (rt *Router) BeginRelay(addrs []string, commands [][]byte) (await func(hasSilent func() bool) []int64) {
 	r := &receipt{receivers: make([]int64, len(commands)), done: make(chan struct{})}
-	if awaits := rt.queueRelayed(addrs, commands, r); awaits {
-		r.await(rt.relayPatience(), hasSilent)
+	awaits := rt.queueRelayed(addrs, commands, relayed{receipt: r})
+	return func(hasSilent func() bool) []int64 {
+		if awaits {
+			r.await(rt.relayPatience(), hasSilent)
+		}
+		receivers, late := rt.relays.endWait(addrs, r)
+		for _, addr := range late {
+			rt.noteSilence(addr)
+		}
+		return receivers
 	}
-	receivers, late := rt.relays.endWait(addrs, r)
-	for _, addr := range late {
-		rt.noteSilence(addr)
-	}
-	return receivers
 }
 
 // await waits for the replies.
@@ -126,15 +130,27 @@ func (all *relays) endWait(addrs []string, r *receipt) (receivers []int64, late 
 
 // RelayLater is like [Router.Relay] for one command, but does not wait.
 func (rt *Router) RelayLater(addrs []string, command []byte) {
-	rt.queueRelayed(addrs, [][]byte{command}, nil)
+	rt.queueRelayed(addrs, [][]byte{command}, relayed{})
+}
+
+// RelayNotice is [Router.RelayLater] for a command that is no message, but must keep its place among them.
+func (rt *Router) RelayNotice(addrs []string, command []byte) {
+	rt.queueRelayed(addrs, [][]byte{command}, relayed{notice: true})
 }
 
 // Unrelayed returns the number of messages that may have missed another member.
 func (rt *Router) Unrelayed() int64 { return rt.relays.dropped.Load() }
 
-// queueRelayed queues commands, and reports whether the receipt expects replies.
-func (rt *Router) queueRelayed(addrs []string, commands [][]byte, r *receipt) bool {
-	all := &rt.relays
+// countLoss counts a command that may have missed its member.
+func (all *relays) countLoss(m *relayed) {
+	if !m.notice {
+		all.dropped.Add(1)
+	}
+}
+
+// queueRelayed queues commands like a model, and returns whether its receipt expects replies.
+func (rt *Router) queueRelayed(addrs []string, commands [][]byte, model relayed) bool {
+	all, r := &rt.relays, model.receipt
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.closed {
@@ -146,12 +162,12 @@ func (rt *Router) queueRelayed(addrs []string, commands [][]byte, r *receipt) bo
 		}
 		to := all.byAddr[addr]
 		for i, command := range commands {
-			m := relayed{command: command, index: i}
+			m := relayed{command: command, index: i, notice: model.notice}
 			if r != nil && !to.late && !to.silent {
 				m.receipt = r
 				r.missing++
 			} else if to.bytes >= rt.opts.MaxMemoryBytes/relayShare {
-				all.dropped.Add(1)
+				all.countLoss(&m)
 				continue
 			}
 			to.queue, to.bytes = append(to.queue, m), to.bytes+m.size()
@@ -204,14 +220,14 @@ func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) 
 		to.queue[0], to.queue = relayed{}, to.queue[1:]
 	}
 	for i := range replies {
-		remove(replies[i].Int)
 		if replies[i].Kind != resp.KindInt {
-			all.dropped.Add(1)
+			all.countLoss(&to.queue[0])
 		}
+		remove(replies[i].Int)
 	}
 	for failed && len(to.queue) > 0 {
+		all.countLoss(&to.queue[0])
 		remove(0)
-		all.dropped.Add(1)
 	}
 	to.late = failed || !timely || to.late && to.bytes > relayWindow
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -36,6 +37,10 @@ type sidecar struct {
 	// numbered has the log time at which each operation first reached a member. After a minute its reply may give way to others.
 	numbered  map[string]int64
 	reclaimed bool // one has
+
+	impatience *impatience
+	brokers    map[*node]*broker // of the last process; nil: the run has no pub/sub
+	gaps       int64             // that the proxy had counted before the present event
 }
 
 func addressOf(n *node) string { return "member-" + strconv.Itoa(int(n.id)) }
@@ -57,6 +62,7 @@ func (w *group) startProxy() {
 		patience = s.dice.between(w.load.timeout/2, 2*w.load.timeout)
 	}
 	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience})
+	s.impatience = newImpatience(s.dice)
 	w.proxy = s
 	s.every(proxy.TickInterval, s.tick)
 	s.every(proxy.ProbeInterval, func() { each(w.nodes, s.probe) })
@@ -70,6 +76,13 @@ func (w *group) startProxy() {
 	if w.archive != nil {
 		s.runArchivist(&archivist{archive: w.archive, transacts: true})
 	}
+	if s.dice.chance(0.5) {
+		s.runImpatient()
+	}
+	if s.dice.chance(0.5) {
+		s.core.CloseOnGap = s.dice.chance(0.5)
+		s.startPubSub()
+	}
 }
 
 func (s *sidecar) every(interval time.Duration, do func()) {
@@ -81,6 +94,7 @@ func (s *sidecar) every(interval time.Duration, do func()) {
 
 // do passes an event to the proxy, and carries out its wishes.
 func (s *sidecar) do(event func()) {
+	s.gaps = s.core.Status().Gaps
 	s.core.Advance(s.w.now - s.start)
 	event()
 	for c := s.core.Changed(); c != nil; c = s.core.Changed() {
@@ -198,11 +212,14 @@ func identityOf(n *node, r *replica.Replica) []byte {
 			ready = "yes"
 		}
 	}
-	return resp.AppendStrings(resp.AppendArray(nil, 10), "cluster_id", "1", "member", addressOf(n),
+	return resp.AppendStrings(resp.AppendArray(nil, 12), "cluster_id", "1", "member", addressOf(n), "supported_level", release.Current.String(),
 		"feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
 }
 
 func (s *sidecar) follow(a *application) {
+	if a.link != nil {
+		a.subscribed = a.link.subs.before
+	}
 	if number, address := a.conn.Link(); number != a.number {
 		a.number = number
 		if a.link != nil {
@@ -242,7 +259,7 @@ func (s *sidecar) follow(a *application) {
 func (w *group) finishProxy() {
 	s := w.proxy
 	for _, a := range s.apps {
-		if a.worker {
+		if a.lingers {
 			a.leave()
 		}
 	}
@@ -263,6 +280,9 @@ func (w *group) finishProxy() {
 	}
 	if status.Refunds > 0 {
 		w.mark("proxy: job returned")
+	}
+	if status.Gaps > 0 {
+		w.mark("proxy: gap counted")
 	}
 	if s.core.Members().Moves > 1 {
 		w.mark("proxy: member left")

@@ -19,6 +19,8 @@ import (
 //   - A connection ends only after the proxy has given up its commands.
 //   - Each job that was pushed reaches one worker once, or is in the queue at the end. Workers leave at any time.
 //   - An archivist loses no record (archives.go).
+//
+// proxy_impatient.go and proxy_subscribers.go have further ones.
 
 // proxiedQueue is the list of their jobs.
 const proxiedQueue = "p-jobs"
@@ -30,15 +32,15 @@ type application struct {
 	number uint64 // of its link
 	link   *link
 
-	worker    bool
-	poller    bool
-	visitor   bool               // it has no successor
-	archivist *archivist         // nil: it is none
-	checks    []func(resp.Value) // for the next replies
-	next      func()             // follows the last of them
-	failed    bool               // it has got an error of the proxy
-	left      bool
-	closed    bool
+	successor  func()                    // starts the next application; nil: none
+	lingers    bool                      // it does not leave by itself when the faults have stopped
+	subscriber *listener                 // nil: it is none
+	subscribed map[string]map[string]int // see [subscriptions.before]
+	checks     []func(resp.Value)        // for the next replies
+	next       func()                    // follows the last of them
+	failed     bool                      // it has got an error of the proxy
+	left       bool
+	closed     bool
 }
 
 // counter is the key of one writer. Its value may exceed known by unknown.
@@ -98,6 +100,10 @@ func (a *application) send(pipeline []byte, next func()) {
 func (a *application) receive(reply resp.Value) {
 	w := a.s.w
 	w.printf("an application gets %.200q", resp.AppendValue(nil, reply))
+	if reply.Kind == resp.KindPush && string(reply.Elems[0].Str) == "pmessage" {
+		a.hear(reply, a.s.gaps)
+		return
+	}
 	if len(a.checks) == 0 {
 		w.fail("the proxy sends %v without a command", reply)
 	}
@@ -130,20 +136,13 @@ func (a *application) leave() {
 func (a *application) end() {
 	s := a.s
 	a.closed = true
-	if !a.left && (!a.failed || len(a.checks) > 0) {
+	closesAtGap := a.subscriber != nil && s.core.CloseOnGap
+	if !a.left && !closesAtGap && (!a.failed || len(a.checks) > 0) {
 		s.w.fail("the proxy closes a connection without a cause, or before %d replies", len(a.checks))
 	}
 	s.w.after(s.dice.around(s.w.load.think), func() {
-		switch {
-		case s.w.calm || a.visitor:
-		case a.archivist != nil:
-			s.runArchivist(a.archivist)
-		case a.poller:
-			s.runPoller()
-		case a.worker:
-			s.runWorker()
-		default:
-			s.runWriter()
+		if !s.w.calm && a.successor != nil {
+			a.successor()
 		}
 	})
 }
@@ -157,6 +156,7 @@ func ignore(resp.Value) {}
 // runWriter sends pipelines of increments, reads, transactions and jobs.
 func (s *sidecar) runWriter() {
 	a, n := s.connect(), &counter{key: "p" + strconv.Itoa(len(s.counters))}
+	a.successor = s.runWriter
 	s.counters = append(s.counters, n)
 	shows := func(by int64) func(resp.Value) {
 		return func(reply resp.Value) { s.checkCounter(n, by, reply) }
@@ -220,7 +220,8 @@ func (s *sidecar) checkCounter(n *counter, by int64, reply resp.Value) {
 // runWorker takes jobs until it leaves.
 func (s *sidecar) runWorker() {
 	a := s.connect()
-	a.worker = true
+	a.successor = s.runWorker
+	a.lingers = true
 	var next func()
 	next = func() {
 		a.send(a.add(nil, "BLPOP "+proxiedQueue+" 0", func(reply resp.Value) {
@@ -236,7 +237,7 @@ func (s *sidecar) runWorker() {
 // runPoller takes jobs with LPOP. It awaits each reply, so it may lose no job, even if the proxy gives up.
 func (s *sidecar) runPoller() {
 	a := s.connect()
-	a.poller = true
+	a.successor = s.runPoller
 	var next func()
 	next = func() {
 		a.send(a.add(nil, "LPOP "+proxiedQueue, func(reply resp.Value) {
@@ -251,7 +252,7 @@ func (s *sidecar) runPoller() {
 // runArchivist sends the pipelines of an archivist.
 func (s *sidecar) runArchivist(archivist *archivist) {
 	a := s.connect()
-	a.archivist = archivist
+	a.successor = func() { s.runArchivist(archivist) }
 	var next func()
 	next = func() { a.send(a.addAll(nil, archivist.draw()), next) }
 	a.send(a.add(nil, "HELLO 3", ignore), next)
@@ -260,7 +261,6 @@ func (s *sidecar) runArchivist(archivist *archivist) {
 // visit sends one pipeline on a new connection.
 func (s *sidecar) visit(commands []exchange) *application {
 	a := s.connect()
-	a.visitor = true
 	a.send(a.addAll(a.add(nil, "HELLO 3", ignore), commands), a.leave)
 	return a
 }
@@ -282,6 +282,7 @@ func (s *sidecar) checkKeys(read func(words ...string) resp.Value) {
 	for i, value := range read(keys...).Elems {
 		s.checkCounter(s.counters[i], 0, value)
 	}
+	s.checkOrder(read("LRANGE", impatientList, "0", "-1"))
 	each(read("LRANGE", proxiedQueue, "0", "-1").Elems, s.deliver)
 	lost := slices.DeleteFunc(slices.Clone(s.jobs), func(j *proxiedJob) bool { return !j.pushed || j.deliveries > 0 })
 	if len(lost) > s.excuses {

@@ -40,6 +40,7 @@ type link struct {
 	tx       *transaction // nil: none is open
 	wait     *replica.Wait
 	stop     settle.Stop
+	subs     subscriptions
 }
 
 var proxyCaller = settle.Caller{Kind: settle.Proxy, Forwards: true}
@@ -116,19 +117,37 @@ func (l *link) send(requests []byte) {
 		l.sever()
 		delay = s.dice.between(0, s.dice.between(0, s.w.load.timeout))
 	}
+	var commands [][][]byte
+	for in := resp.NewCommandReader(bytes.NewReader(requests), resp.Options{Buffer: 256}); ; {
+		args, err := in.ReadCommand()
+		if err != nil {
+			break
+		}
+		s.impatience.noteSent(args)
+		commands = append(commands, args)
+	}
 	s.w.after(delay, func() {
 		l.atMember(func(r *replica.Replica) {
-			for in := resp.NewCommandReader(bytes.NewReader(requests), resp.Options{Buffer: 256}); ; {
-				args, err := in.ReadCommand()
-				if err != nil {
-					break
-				}
+			for _, args := range commands {
 				l.received++
-				l.inbox = append(l.inbox, l.prepare(r, args))
+				l.take(r, args)
 			}
 			l.serve(r)
 		})
 	})
+}
+
+// take takes a command at the member. A subscriber sends nothing else meanwhile, so its commands need no place in a batch.
+func (l *link) take(r *replica.Replica, words [][]byte) {
+	prefix, args := relay.Cut(words)
+	switch {
+	case !bytes.EqualFold(args[0], []byte("PSUBSCRIBE")):
+		l.inbox = append(l.inbox, l.prepare(r, words))
+	case !r.Serves():
+		l.sever()
+	case !l.ended:
+		l.subscribe(prefix, string(args[1]))
+	}
 }
 
 // answer carries replies to the proxy, in order.

@@ -2,8 +2,13 @@ package proxy_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 )
 
 func TestTheGapOfASubscriberIsCountedOnce(t *testing.T) {
@@ -26,4 +31,103 @@ func TestTheGapOfASubscriberIsCountedOnce(t *testing.T) {
 		require.EqualValues(t, 1, s.Status().Gaps)
 		require.EqualValues(t, 1, s.Status().Unpublished)
 	}
+}
+
+func push(words ...string) string {
+	return string(resp.AppendStrings(resp.AppendArray(nil, len(words)), words...))
+}
+
+func numbered(n uint64) resume.ID {
+	return resume.ID{Source: resume.FirstProcess, Seq: resume.Seq{Number: n}}
+}
+
+func mark(n uint64) string { return string(resume.AppendMark(nil, numbered(n))) }
+
+func position(latest, missed uint64) string {
+	return string(resume.Position{{Latest: numbered(latest), Missed: numbered(missed).Seq}}.AppendFrame(nil))
+}
+
+// greetFollowing greets as a member that resumes subscribers.
+func (c talk) greetFollowing() {
+	c.answer("DISKV.RELAY p-.*", push("cluster_id", "1", "supported_level", "0.7"))
+}
+
+// follower returns a subscriber whose cursor is at message 1.
+func (s *script) follower(channel string) talk {
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE " + channel)
+	c.greetFollowing()
+	c.answer("DISKV.FOLLOW  SUBSCRIBE "+channel, position(1, 1), push("subscribe", channel, "1"))
+	c.hears(".*")
+	return c
+}
+
+func TestAMessagePassesWholeAndOnce(t *testing.T) {
+	s := newScript(t)
+	c := s.follower("c")
+	copies := func(payload string) string {
+		return push("message", "c", payload) + push("pmessage", "*", "c", payload)
+	}
+	c.answer("", copies("2"), mark(2), push("message", "c", "3"))
+	c.hears(`[^3]*3 [^3]* 2 .* 2`)
+	c.cut()
+	c.greetFollowing()
+	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", copies("early"), position(0, 0), copies("2"), mark(2), copies("3"), mark(3), push("subscribe", "c", "1"))
+	c.hears(`\*3 \$7 message \$1 c \$1 3 \*4 \$8 pmessage \$1 \* \$1 c \$1 3`)
+	require.Zero(t, s.Status().Gaps)
+}
+
+func TestAMessageThatTheMemberHasMissedIsAGap(t *testing.T) {
+	s := newScript(t)
+	c, celery := s.follower("c"), s.follower("celery-task-meta-1")
+	s.states["b"], s.states["c"] = "dead", "dead"
+	s.pass(proxy.ProbeInterval)
+	for _, each := range []talk{c, celery} {
+		each.answer("", position(2, 1))
+		require.False(t, each.Closed())
+		each.answer("", position(3, 3))
+	}
+	require.EqualValues(t, 2, s.Status().Gaps)
+	require.False(t, c.Closed())
+	require.True(t, celery.Closed())
+}
+
+func TestEachMemberIsAskedForMissedMessages(t *testing.T) {
+	for gaps, last := range []string{position(1, 1) + push("message", "c", "2") + mark(2), position(2, 2)} {
+		s := newScript(t)
+		c := s.follower("c")
+		c.answer("", position(2, 2))
+		for _, reply := range [][2]string{{"b", position(2, 2)}, {"c", last}} {
+			s.pass(proxy.ProbeInterval)
+			_, address := c.Link()
+			require.Equal(t, reply[0], address)
+			c.greetFollowing()
+			c.answer("(?s)DISKV.FOLLOW .+ subscribe c", reply[1], push("subscribe", "c", "1"))
+		}
+		c.hears([]string{".* 2", ""}[gaps])
+		require.EqualValues(t, gaps, s.Status().Gaps)
+	}
+}
+
+func TestALongAbsenceIsAGap(t *testing.T) {
+	s := newScript(t)
+	s.CloseOnGap = true
+	c := s.follower("c")
+	s.states = map[string]string{"a": "dead", "b": "dead", "c": "dead"}
+	c.cut()
+	s.pass(resume.KeepTime - time.Second)
+	require.False(t, c.Closed())
+	s.pass(2 * time.Second)
+	require.True(t, c.Closed())
+}
+
+func TestACallerOfCeleryIsClosedIfAFailureDelaysItsSubscription(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE celery-task-meta-1")
+	c.greetFollowing()
+	c.cut()
+	require.False(t, c.Closed(), "it could not read its result yet")
+	c.greetFollowing()
+	require.True(t, c.Closed())
 }

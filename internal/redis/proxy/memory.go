@@ -173,7 +173,7 @@ func (c *Conn) account() {
 	if c.reader != nil {
 		u.commands += int64(c.reader.Held())
 	}
-	u.replies = c.unwritten + int64(len(c.link.partial))
+	u.replies = c.unwritten + int64(len(c.link.partial)+len(c.link.following.held))
 	m.total += u.commands + u.replies
 	grown := c.state.subscribedBytes - u.subscribed
 	u.subscribed += grown

@@ -355,38 +355,6 @@ func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
 	c.answer("DISKV.OP.FRESH ~1~. . EVAL b", ":2")
 }
 
-func TestAStoredResultNeverFollowsAMessage(t *testing.T) {
-	const a, b = "celery-task-meta-a", "celery-task-meta-b"
-	push := func(words ...string) string { return string(resp.AppendStrings(resp.AppendArray(nil, 3), words...)) }
-	s := newScript(t)
-	c := talk{s.Open(), s}
-	c.say("SUBSCRIBE " + a + " " + b)
-	c.greet()
-	c.answer("SUBSCRIBE .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
-	c.hears(".*")
-	resume := func() (proxy.Lookup, bool) {
-		_, due := s.TakeLookup()
-		require.False(t, due)
-		c.cut()
-		c.greet()
-		c.answer("subscribe .*", push("subscribe", a, "1"), push("subscribe", b, "2"))
-		return s.TakeLookup()
-	}
-	lookup, _ := resume()
-	require.Equal(t, [][][]byte{resp.Words("MGET " + a + " " + b)}, lookup.Commands)
-	c.answer("", push("message", a, "new"))
-	old := resp.Value{Kind: resp.KindBulk, Str: []byte("old")}
-	s.LookedUp(lookup, resp.Value{Kind: resp.KindArray, Elems: []resp.Value{old, old}})
-	c.hears(`\*3 \$7 message \$18 ` + a + ` \$3 new \*3 \$7 message \$18 ` + b + ` \$3 old`)
-
-	for lookup, due := resume(); due; lookup, due = s.TakeLookup() {
-		require.False(t, c.Closed())
-		s.LookedUp(lookup, resp.Value{})
-		s.pass(time.Second)
-	}
-	require.True(t, c.Closed(), "Celery then reads the results itself")
-}
-
 func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
 	s := newScript(t)
 	c := talk{s.Open(), s}

@@ -6,12 +6,15 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/redis/verdict"
 )
 
 // takeReply takes a whole reply or message from the link.
 func (c *Conn) takeReply(reply []byte) {
 	switch {
+	case resume.IsFrame(reply):
+		c.takeFrame(reply)
 	case c.pinned:
 		c.send(reply)
 	case c.isPush(reply):
@@ -50,6 +53,10 @@ func (c *Conn) takePush(push []byte) {
 		c.takeTicket(first, rest)
 		return
 	}
+	if isMessage(stringOf(first), rest) {
+		c.takeMessage(push)
+		return
+	}
 	kind, begins := confirmation(stringOf(first))
 	if kind >= 0 && c.link.phase == subscribing {
 		c.takeSetupReply(push)
@@ -61,10 +68,10 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	c.send(push)
-	c.link.missed.notePush(stringOf(first), rest)
 	if kind < 0 {
 		return
 	}
+	c.link.following.dropHeld() // RESET may have discarded a mark
 	c.state.noteSubscription(kind, begins, stringOf(name))
 	if c.sent == 0 || c.queue[0].verb != subscription {
 		return

@@ -50,6 +50,8 @@ const (
 	operationWord = "DISKV.OP"
 	freshWord     = "DISKV.OP.FRESH"
 	resumeWord    = "DISKV.RESUME"
+	followWord    = "DISKV.FOLLOW"
+	awaitedWord   = "DISKV.AWAITED"
 )
 
 // The largest size of a [Prefix]. A member allows it beyond its limits for a command.
@@ -63,11 +65,19 @@ const maxTicket = 1 << 62
 
 // Prefix precedes the name of a command:
 //
-//	[DISKV.RESUME] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
+//	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
 	// Resumes ends the refusals after [LongRead]. From level 0.7 the first write of a relay has it too. That tells the member that the
 	// proxy understands this refusal, and acknowledges the replies to reads. One of release 0.6 does neither.
 	Resumes bool
+
+	// Follows makes a member of release 0.7 send marks and positions from this subscription on (package resume). It first replays
+	// the messages behind Cursor, for all subscriptions of the relay.
+	Follows bool
+	Cursor  []byte
+	// Awaited means that the proxy closes the relay only if it gives up this PUBLISH. The member then drops the message, which
+	// would follow later ones of its publisher.
+	Awaited bool
 
 	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the
 	// wait with a push of the ticket and of the IDs of an XREAD.
@@ -95,9 +105,19 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 	if p.Resumes {
 		words++
 	}
+	if p.Follows {
+		words += 2
+	} else if p.Awaited {
+		words++
+	}
 	dst = resp.AppendArray(dst, words)
 	if p.Resumes {
 		dst = resp.AppendBulkString(dst, resumeWord)
+	}
+	if p.Follows {
+		dst = resp.AppendBulk(resp.AppendBulkString(dst, followWord), p.Cursor)
+	} else if p.Awaited {
+		dst = resp.AppendBulkString(dst, awaitedWord)
 	}
 	if p.Millis != 0 {
 		dst = resp.AppendBulkString(dst, waitWord)
@@ -126,6 +146,14 @@ func appendNumber(dst []byte, n int64) []byte {
 func Cut(args [][]byte) (p Prefix, rest [][]byte) {
 	if len(args) > 1 && string(args[0]) == resumeWord {
 		p.Resumes = true
+		args = args[1:]
+	}
+	if len(args) > 2 && string(args[0]) == followWord {
+		p.Follows = true
+		p.Cursor = args[1]
+		args = args[2:]
+	} else if len(args) > 1 && string(args[0]) == awaitedWord {
+		p.Awaited = true
 		args = args[1:]
 	}
 	if len(args) > 3 && string(args[0]) == waitWord {

@@ -77,6 +77,7 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "pubsub_channels", s.Broker.Count(pubsub.Channels))
 	field(w, "pubsub_patterns", s.Broker.Count(pubsub.Patterns))
 	field(w, "pubsubshard_channels", s.Broker.Count(pubsub.ShardChannels))
+	field(w, "pubsub_kept_bytes", s.Broker.KeptBytes())
 	field(w, "pubsub_dropped_messages", s.Broker.Dropped()+s.Router.Unrelayed())
 	field(w, "acl_access_denied_auth", t.Denied[acl.NoLogin].Load())
 	field(w, "acl_access_denied_cmd", t.Denied[acl.NoCommand].Load())

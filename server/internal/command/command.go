@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resume"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
@@ -33,6 +34,7 @@ type Request struct {
 	// that does not lead may answer it.
 	Fixed       bool
 	Fresh       bool           // a proxy's operation that has no other copy, and no write behind it
+	Awaited     bool           // a proxy's message, which is dropped if its relay has closed
 	Tentative   bool           // a write that is first tried as a read
 	OnlyCopy    bool           // an operation of a session that no other copy can execute, whoever has sent it
 	CountsFirst bool           // it will probably publish, so the other groups are asked before its first run
@@ -45,6 +47,7 @@ type Request struct {
 	Caching     bool           // CLIENT CACHING applies to it
 	StampedAt   uint32         // the version of the directory of subscribers that has stamped it; 0: its stamp must stay
 	Behind      int            // number of the connection's early replies that precede its own
+	MessageID   *resume.ID     // of a message that another member has relayed; nil: none
 	Stats       *monitor.CommandStats
 	Begun       time.Duration // uptime
 }

@@ -59,6 +59,7 @@ type Member struct {
 	clients           registry
 	order             messageOrder
 	subscriptionOrder subscriptionOrder
+	keeping           keeping
 }
 
 // addressed returns the connection with an id, or nil. No client can address the link of a

@@ -35,9 +35,14 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 			"FORGET <microseconds>", "    Forget the scripts that clients sent with EVAL before a SCRIPT FLUSH of that age."}},
 	subcommand{name: "health", arity: 2, since: "0.2.0", summary: "Tells which members have failed.", run: membersOnly(memberHealth), usage: []string{
 		"HEALTH", "    Return the group, and at a leader the health of each member."}},
+	subcommand{name: "keep", arity: 2, since: "0.7.0", summary: "Keeps messages for the subscribers of proxies.", run: membersOnly(memberKeep), usage: []string{
+		"KEEP", "    Keep the messages of the next seconds, and return the id of this member's last one."}},
 	subcommand{name: "members", arity: -3, since: "0.2.0",
 		syntax: "subcommand [arg...]", summary: "Takes a step of DISKV.MEMBERS.", run: membersOnly(leadMembers), usage: []string{
 			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
+	subcommand{name: "published", arity: 3, since: "0.7.0",
+		syntax: "id", summary: "Names the last message of another member.", run: membersOnly(memberPublished), usage: []string{
+			"PUBLISHED <id>", "    Note that the sender has relayed its messages up to this id."}},
 	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
 	subcommand{name: "source", arity: 3, since: "0.6.0",

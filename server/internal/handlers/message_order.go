@@ -27,7 +27,7 @@ type messageOrder struct {
 
 // await returns when the member has applied a slot, or has given up.
 func (o *messageOrder) await(m *Member, slot paxos.Slot) {
-	if m.Broker.Bytes() == 0 || m.Node.Uptime() < time.Duration(o.pausedUntil.Load()) {
+	if !m.Broker.Listens() || m.Node.Uptime() < time.Duration(o.pausedUntil.Load()) {
 		return
 	}
 	var applied paxos.Slot

@@ -45,6 +45,9 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
+	if c.session.Subs.Asks {
+		c.member.keeping.begin(c.member)
+	}
 	c.member.subscriptionOrder.await(c)
 	holdConfirmations(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) { confirm(c, m) })

@@ -32,6 +32,7 @@ const (
 	Transactions                 // open ones
 	Replies                      // unsent ones, and reservations for those of running writes
 	Messages                     // unsent ones
+	KeptMessages                 // recent ones, for subscribers that resume
 	LongReads                    // their working memory
 	firstLasting
 )
@@ -65,6 +66,7 @@ func rulesFor(limit int64) [kinds]rule {
 		Transactions: {2 * mib, limit / 32},
 		Replies:      {min(8*mib, limit/32), limit / 8},
 		Messages:     {min(32*mib, limit/8), limit / 8},
+		KeptMessages: {limit / 128, limit / 64},
 		LongReads:    {64 * mib, limit / 4},
 
 		Connections:   {1000 * ConnectionBytes, limit},

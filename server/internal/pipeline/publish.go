@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
@@ -71,35 +72,96 @@ func (e *executor) orderMessages() {
 
 // deliver delivers messages of one kind here and at the other members, and gives them their outcome.
 func (e *executor) deliver(messages []*request) {
-	scope, others := kv.ToShard, e.member.Router.Siblings()
-	if messages[0].kind == publications {
-		scope, others = kv.ToCluster, append(others, e.member.Router.OtherGroups()...)
-	}
 	e.replies.catchUpBriefly() // the messages of the client's earlier scripts come first
 	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
 	// should usually win, as in Redis.
 	runtime.Gosched()
 	receivers := make([]int64, len(messages))
-	for i, req := range messages {
-		if e.batch.listens && !e.batch.mixed { // otherwise the invalidations of later writes would precede the replies of riders
-			req.follows = push.Now()
-		}
-		args := req.Command.Args
-		receivers[i] = e.session.Broker.Publish(kv.Publication{Scope: scope, Channel: args[1], Payload: args[2]})
-	}
-	if len(others) > 0 && !e.session.Forwarded {
-		commands := make([][]byte, len(messages))
-		for i, req := range messages {
-			commands[i] = resp.AppendCommand(nil, req.Command.Args...)
-		}
-		e.orderMessages()
-		for i, n := range e.member.Router.RelayBeside(others, commands, e.member.Subscribers.Directory.HasSilentPeer) {
-			if e.session.CountsAll() {
-				receivers[i] += n
-			}
-		}
+	switch {
+	case e.session.Forwarded:
+		e.deliverRelayed(messages, receivers)
+	case !messages[0].Awaited || !e.conn.Gone():
+		e.deliverOwn(messages, receivers)
 	}
 	for i, req := range messages {
 		req.outcome, req.reply = replica.Done, resp.AppendInt(nil, receivers[i])
 	}
+}
+
+// publicationOf returns the message of a request, which is about to be delivered.
+func (e *executor) publicationOf(req *request) kv.Publication {
+	if e.batch.listens && !e.batch.mixed { // otherwise the invalidations of later writes would precede the replies of riders
+		req.follows = push.Now()
+	}
+	p := kv.Publication{Scope: kv.ToShard, Channel: req.Command.Args[1], Payload: req.Command.Args[2]}
+	if req.kind == publications {
+		p.Scope = kv.ToCluster
+	}
+	return p
+}
+
+// deliverRelayed delivers the messages of another member.
+func (e *executor) deliverRelayed(messages []*request, receivers []int64) {
+	for i, req := range messages {
+		var id resume.ID
+		if req.MessageID != nil {
+			id = *req.MessageID
+		}
+		receivers[i] = e.session.Broker.PublishRelayed(e.publicationOf(req), id)
+	}
+}
+
+// deliverOwn delivers the messages of a client, and waits for the other members.
+func (e *executor) deliverOwn(messages []*request, receivers []int64) {
+	router := e.member.Router
+	others := router.Siblings()
+	if messages[0].kind == publications {
+		others = append(others, router.OtherGroups()...)
+	}
+	if len(others) > 0 {
+		e.orderMessages()
+	}
+	var commands [][]byte
+	publisher := e.session.Broker.BeginPublishing()
+	for i, req := range messages {
+		var id resume.ID
+		receivers[i], id = publisher.Publish(e.publicationOf(req))
+		if len(others) > 0 {
+			commands = append(commands, encodeRelayed(id, req.Command.Args))
+		}
+	}
+	if len(others) == 0 {
+		publisher.End()
+		return
+	}
+	await := router.BeginRelay(others, commands)
+	publisher.End()
+	for i, n := range await(e.member.Subscribers.Directory.HasSilentPeer) {
+		if e.session.CountsAll() {
+			receivers[i] += n
+		}
+	}
+}
+
+// messageIDWord and an ID precede a relayed message while its member keeps messages.
+const messageIDWord = "DISKV.ID"
+
+func encodeRelayed(id resume.ID, args [][]byte) []byte {
+	if id.Source == resume.Unnamed {
+		return resp.AppendCommand(nil, args...)
+	}
+	var encoded [resume.IDBytes]byte
+	return resp.AppendCommand(nil, []byte(messageIDWord), id.Append(encoded[:0]), args[0], args[1], args[2])
+}
+
+// cutMessageID removes the ID from a relayed message. It returns nil if there is none.
+func cutMessageID(args [][]byte) (_ *resume.ID, rest [][]byte) {
+	if len(args) < 3 || string(args[0]) != messageIDWord {
+		return nil, args
+	}
+	id, err := resume.ParseID(args[1])
+	if err != nil || id.Source < resume.FirstProcess {
+		return nil, args
+	}
+	return &id, args[2:]
 }

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resume"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -18,6 +19,8 @@ func (r *resolver) cutPrefix(args [][]byte) [][]byte {
 	if r.session.Relay {
 		r.prefix, args = relay.Cut(args)
 		r.resumable = r.resumable || r.prefix.Resumes
+		r.session.Subs.Asks = r.prefix.Follows
+		r.session.Subs.Cursor, _ = resume.ParseCursor(r.prefix.Cursor) // the proxy finds a gap behind a malformed one
 	}
 	return args
 }

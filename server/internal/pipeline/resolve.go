@@ -41,6 +41,7 @@ func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
 func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte, prefix *relay.Prefix) {
 	by := r.session.Sender()
 	if r.session.Forwarded {
+		cmd.Request.MessageID, args = cutMessageID(args)
 		by, args = r.session.CutSender(args)
 	}
 	cmd.Resolved, cmd.Refusal = table.Resolve(args)
@@ -65,6 +66,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Fresh = prefix != nil && prefix.Fresh
+	req.Awaited = prefix != nil && prefix.Awaited
 	if cmd.Refusal == "" && req.Write {
 		req.OnlyCopy = by.Fresh || req.Fresh
 		req.IdleKind = r.member.idleKind(req)

@@ -6,14 +6,14 @@
 package pubsub
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"diskv/internal/redis/push"
-	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/server/internal/mempool"
@@ -38,6 +38,7 @@ type Broker struct {
 	mu       sync.Mutex
 	topics   [kinds]map[string]*topic
 	patterns patternIndex
+	keeper   *keeper
 	latest   push.Moment // of the last message; it never falls, so that sorting keeps the order of all subscribers
 }
 
@@ -67,22 +68,33 @@ const feedShare = 32
 // NewBroker returns the broker of a member with this --max-memory.
 func NewBroker(maxMemory int64, memory *mempool.Pool) *Broker {
 	limit := maxMemory / feedShare
-	return &Broker{memory: memory, topics: [...]map[string]*topic{{}, {}, {}}, feed: newFeed(limit), outgoing: newFeed(limit)}
+	return &Broker{
+		memory: memory, topics: [...]map[string]*topic{{}, {}, {}}, feed: newFeed(limit), outgoing: newFeed(limit), keeper: newKeeper(memory),
+	}
 }
 
 // Run delivers the messages of the listener until done closes. It passes those for other
 // groups to relay.
 func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
+	tick := time.NewTicker(resume.TickInterval)
+	defer tick.Stop()
 	for {
 		select {
 		case <-b.feed.filled:
 			b.Flush()
 		case <-b.outgoing.filled:
 			var all []kv.Publication
-			for _, p := range b.outgoing.take() {
-				all = append(all, p.Publication)
+			queue, _ := b.outgoing.take()
+			for _, p := range queue {
+				if !p.lost {
+					all = append(all, p.Publication)
+				}
 			}
 			relay(all)
+		case <-b.keeper.started:
+			b.locked(b.keeper.greet)
+		case <-tick.C:
+			b.locked(b.keeper.tick)
 		case <-done:
 			return
 		}
@@ -101,6 +113,12 @@ func (b *Broker) lock() {
 	b.deliverFeed()
 }
 
+func (b *Broker) locked(do func()) {
+	b.lock()
+	defer b.mu.Unlock()
+	do()
+}
+
 // Flush returns when the messages of all applied commands are in the queues of their subscribers.
 func (b *Broker) Flush() {
 	b.mu.Lock()
@@ -109,49 +127,16 @@ func (b *Broker) Flush() {
 }
 
 func (b *Broker) deliverFeed() {
-	for _, p := range b.feed.take() {
-		b.deliver(p)
-	}
-}
-
-// Publish queues a message for its subscribers, and returns their number.
-func (b *Broker) Publish(p kv.Publication) (receivers int64) {
-	b.lock()
-	defer b.mu.Unlock()
-	return b.deliver(posted{p, push.Now()})
-}
-
-// deliver is Publish for a holder of mu.
-func (b *Broker) deliver(p posted) (receivers int64) {
-	b.latest = max(b.latest, p.at)
-	var body []byte
-	send := func(t *topic, words ...string) {
-		if t == nil {
-			return
-		}
-		if body == nil {
-			body = resp.AppendBulk(resp.AppendBulk(make([]byte, 0, len(p.Channel)+len(p.Payload)+32), p.Channel), p.Payload)
-		}
-		m := &push.Message{Head3: resp.AppendStrings(resp.AppendPush(make([]byte, 0, 32), len(words)+2), words...), Body: body, Caused: b.latest}
-		m.Head2 = bytes.Clone(m.Head3)
-		m.Head2[0] = byte(resp.KindArray)
-		for s := range t.subscribers {
-			if s.Receiver.Push(m) {
-				receivers++
-			}
+	queue, applied := b.feed.take()
+	for i := range queue {
+		if p := &queue[i]; p.lost {
+			b.keeper.ring.Lose(p.id)
+		} else {
+			b.deliver(p)
 		}
 	}
-	if p.Scope == kv.ToShard {
-		send(b.topics[ShardChannels][string(p.Channel)], "smessage")
-		return receivers
-	}
-	send(b.topics[Channels][string(p.Channel)], "message")
-	for pattern := range b.patterns.candidates(p.Channel) {
-		if b.Match(pattern, p.Channel) {
-			send(b.topics[Patterns][string(pattern)], "pmessage", string(pattern))
-		}
-	}
-	return receivers
+	b.keeper.ring.Reach(applied)
+	b.keeper.reportNews()
 }
 
 // Match reports whether a name matches a pattern. After Close it returns false.

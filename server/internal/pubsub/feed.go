@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/redis/push"
+	"diskv/internal/redis/resume"
 	"diskv/kv"
 )
 
@@ -14,28 +15,34 @@ type feed struct {
 	dropped atomic.Int64  // messages that found the feed full
 	filled  chan struct{} // capacity 1
 
-	mu    sync.Mutex
-	queue []posted
-	bytes int64
+	mu      sync.Mutex
+	queue   []posted
+	bytes   int64
+	applied resume.ID // no earlier message will follow the queue
 }
 
 // posted is a message with the moment of its command.
 type posted struct {
 	kv.Publication
-	at push.Moment
+	id   resume.ID
+	at   push.Moment
+	lost bool // it is no message, but stands for the missing ones up to id
 }
 
-func newFeed(limit int64) *feed { return &feed{limit: limit, filled: make(chan struct{}, 1)} }
+func newFeed(limit int64) *feed {
+	return &feed{limit: limit, filled: make(chan struct{}, 1), applied: resume.ID{Source: resume.Log}}
+}
 
 // post adds a message. It never blocks.
-func (f *feed) post(p kv.Publication) {
+func (f *feed) post(p kv.Publication, id resume.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.bytes >= f.limit {
 		f.dropped.Add(1)
+		f.addLoss(id)
 		return
 	}
-	f.queue = append(f.queue, posted{p, push.Now()})
+	f.queue = append(f.queue, posted{Publication: p, id: id, at: push.Now()})
 	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
 	select {
 	case f.filled <- struct{}{}:
@@ -43,10 +50,36 @@ func (f *feed) post(p kv.Publication) {
 	}
 }
 
-// take removes and returns all messages.
-func (f *feed) take() (queue []posted) {
+// lose notes that the messages since the last one are missing, up to id.
+func (f *feed) lose(id resume.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	queue, f.queue, f.bytes = f.queue, nil, 0
-	return queue
+	f.addLoss(id)
+}
+
+func (f *feed) addLoss(id resume.ID) {
+	switch last := len(f.queue) - 1; {
+	case id.Source == resume.Unnamed:
+	case last >= 0 && f.queue[last].lost:
+		f.queue[last].id = id
+	default:
+		f.queue = append(f.queue, posted{id: id, lost: true})
+	}
+}
+
+// reach notes that all messages up to id have been posted or lost.
+func (f *feed) reach(id resume.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.applied = id
+}
+
+// take removes and returns all messages, with the ID that they reach.
+func (f *feed) take() (queue []posted, applied resume.ID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	queue = f.queue
+	f.queue = nil
+	f.bytes = 0
+	return queue, f.applied
 }

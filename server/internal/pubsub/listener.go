@@ -1,6 +1,10 @@
 package pubsub
 
 import (
+	"bytes"
+
+	"diskv/internal/redis/resume"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -20,6 +24,9 @@ type Listener struct {
 	// inherited is the last slot of earlier leaders, while this member leads.
 	inherited paxos.Slot
 	leading   bool
+
+	last    resume.ID  // of the last logged message
+	applied paxos.Slot // as the feed knows it
 }
 
 // Request is the token of a client's command.
@@ -48,6 +55,11 @@ func (l *Listener) Follow(r *replica.Replica) {
 		l.replaceStore(store)
 		store.Listen(func(p kv.Publication) { l.publish(r, p) })
 	}
+	if applied := r.Applied(); applied != l.applied {
+		l.applied = applied
+		l.broker.feed.reach(resume.EndOfSlot(uint64(applied)))
+	}
+	l.broker.keeper.enable(r.Level() >= release.ResumedSubscribers && !l.store.Sharded())
 }
 
 // Inherited returns the last slot of earlier leaders, if this member leads.
@@ -66,6 +78,7 @@ func (l *Listener) replaceStore(store *kv.Store) {
 		l.missed = max(l.missed, paxos.Slot(l.store.Slot()))
 	}
 	l.store = store
+	l.broker.feed.lose(resume.EndOfSlot(max(uint64(l.missed), store.Slot())))
 }
 
 // fresh reports whether subscribers may get the messages of the store's present slot.
@@ -77,15 +90,28 @@ func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	if !l.fresh() {
 		return
 	}
-	if l.broker.bytes.Load() > 0 {
-		l.broker.feed.post(p)
+	id := l.name(p)
+	if l.broker.Listens() {
+		l.broker.feed.post(p, id)
 		if req, ok := r.Running().(Request); ok {
 			req.Published()
 		}
+	} else {
+		l.broker.feed.lose(id)
 	}
 	_, _, leading := r.Leader()
 	proposed := leading && l.leading && paxos.Slot(l.store.Slot()) > l.inherited
 	if proposed && (p.Scope == kv.ToCluster && l.store.Sharded() || p.Scope == kv.ToGroup && l.store.ClusterScope()) {
-		l.broker.outgoing.post(p)
+		l.broker.outgoing.post(p, resume.ID{})
 	}
+}
+
+// name returns the next ID of the log for a publication. The event keymiss gets none, because a read may raise it at one member alone.
+func (l *Listener) name(p kv.Publication) resume.ID {
+	const event = "keymiss"
+	if p.Scope == kv.ToGroup && (string(p.Payload) == event || bytes.HasSuffix(p.Channel, []byte("__:"+event))) {
+		return resume.ID{}
+	}
+	l.last = l.last.NextInLog(l.store.Slot())
+	return l.last
 }

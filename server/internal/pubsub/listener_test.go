@@ -6,10 +6,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
+	"diskv/server/internal/mempool"
 )
 
 func TestReplacedStateRepeatsNoMessages(t *testing.T) {
-	var l Listener
+	l := Listener{broker: NewBroker(1<<30, mempool.New(1<<30, 0))}
 	wrong, reloaded := kv.New(), kv.New()
 	l.replaceStore(wrong)
 	wrong.Begin(9, 1)

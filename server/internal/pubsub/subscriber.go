@@ -7,6 +7,7 @@ import (
 	"diskv/internal/anysort"
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/server/internal/mempool"
@@ -19,6 +20,14 @@ type Subscriber struct {
 	// OrderedInput is the number of bytes that the client had sent when its member last caught up for a change of its topics.
 	// Only the client's goroutine uses it.
 	OrderedInput int64
+	// Asks means that a proxy wants marks and positions from its present command on, behind the messages that follow Cursor.
+	// Only the client's goroutine uses them.
+	Asks   bool
+	Cursor resume.Cursor
+
+	follows  bool   // it gets them
+	unmarked bool   // it has got the present message, but not its mark
+	version  uint64 // of its last position
 
 	names  [kinds]map[string]struct{}
 	counts [kinds]atomic.Int64
@@ -87,8 +96,11 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 	if limit := b.memory.Limit(mempool.Subscriptions); b.memory.Used(mempool.Subscriptions)+size > limit {
 		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", limit)
 	}
-	for _, name := range names {
+	for i, name := range names {
 		b.add(s, kind, string(name))
+		if i == 0 {
+			b.follow(s)
+		}
 		confirm(s.confirmation(kind, "subscribe", resp.AppendBulk(nil, name)))
 	}
 	return ""
@@ -194,6 +206,9 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 		s.names[kind] = nil
 	}
 	b.count(-subscriptionSize(len(name)))
+	if !s.Subscribed() {
+		b.keeper.track(s)
+	}
 }
 
 // countSubscribers tells the directory of a changed topic. The caller holds the lock.

@@ -60,17 +60,16 @@ type Server struct {
 	// buffers has the large buffers that no reader uses.
 	buffers chan []byte
 
-	mu        sync.Mutex
-	core      *proxy.Proxy
-	clients   int
-	draining  bool
-	aborted   bool
-	lookingUp bool
-	probes    map[string]context.CancelFunc // by address
-	checks    courier
-	receipts  courier
-	shown     shown
-	heap      int64 // the last value for LimitHeap
+	mu       sync.Mutex
+	core     *proxy.Proxy
+	clients  int
+	draining bool
+	aborted  bool
+	probes   map[string]context.CancelFunc // by address
+	checks   courier
+	receipts courier
+	shown    shown
+	heap     int64 // the last value for LimitHeap
 }
 
 // shown is what the log has last said about the group.
@@ -175,7 +174,6 @@ func (s *Server) tick() (ended bool, err error) {
 	}
 	s.checkLinks()
 	s.sendReceipts()
-	s.lookUpResults()
 	s.reportClusters(members)
 	s.report(members)
 	status := s.core.Status()

@@ -1,0 +1,183 @@
+package sidecar
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/resp"
+	"diskv/internal/release"
+	"diskv/server"
+	"diskv/tests/bubble"
+	"diskv/tests/inproc"
+)
+
+// hears requires the payloads of the next messages, and that a subscriber has no further ones.
+func (a *app) hears(payloads string) {
+	a.t.Helper()
+	a.send("PING")
+	var heard []string
+	for {
+		m, err := a.in.ReadReply()
+		require.NoError(a.t, err, heard)
+		if len(m.Elems) < 3 {
+			break
+		}
+		heard = append(heard, string(m.Elems[len(m.Elems)-1].Str))
+	}
+	a.seen.Reset()
+	require.Equal(a.t, payloads, strings.Join(heard, " "))
+}
+
+// missing lets the subscribers miss some commands at another member, and then lose their member.
+func (r *rig) missing(commands string) {
+	r.t.Helper()
+	r.gates[0].set(func() { r.gates[0].mute = true })
+	require.NotContains(r.t, dial(r.t, r.Addrs[2]).do(commands), "-ERR")
+	before := r.proxy.status().Resumed
+	r.Stop(0)
+	r.await("the move", func(s status) bool { return s.Resumed > before })
+}
+
+func TestASubscriberMissesNoKindOfMessage(t *testing.T) {
+	for _, hello := range []string{"HELLO 2", "HELLO 3"} {
+		t.Run(hello, func(t *testing.T) {
+			scenario(t, 3, func(r *rig, admin *app) {
+				admin.do("CONFIG SET notify-keyspace-events K$m")
+				r.connect().do("SUBSCRIBE c late") // so the members keep the next messages
+				a := r.connect()
+				admin.do("PUBLISH c before; EVAL \"redis.call('PUBLISH', 'c', 'before')\" 0")
+				a.do(hello + "; SUBSCRIBE c; PSUBSCRIBE c*; SSUBSCRIBE s; SUBSCRIBE __keyspace@0__:k")
+				admin.do("PUBLISH late before; PUBLISH c 1; GET k")
+				a.hears("1 1 keymiss")
+				a.do("SUBSCRIBE late")
+				r.missing("PUBLISH c 2; EVAL \"redis.call('PUBLISH', 'cx', 3) redis.call('PUBLISH', 'cx', 4)\" 0; PUBLISH other x; SPUBLISH s 5; SET k v; PUBLISH late 6")
+				a.hears("2 2 3 4 5 set 6")
+				require.Zero(r.t, r.proxy.status().Gaps)
+			})
+		})
+	}
+}
+
+func TestAQuietSubscriberResumesAfterOtherMessagesHaveExpired(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, admin *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		admin.do("PUBLISH other m; MULTI; PUBLISH other m; EXEC")
+		time.Sleep(time.Minute)
+		r.missing("PUBLISH c 1")
+		a.hears("1")
+		require.Zero(r.t, r.proxy.status().Gaps)
+	})
+}
+
+func TestASubscriberOutlastsARollingRestart(t *testing.T) {
+	scenario(t, 3, func(r *rig, _ *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		for i := range 6 {
+			r.gates[i%3].set(func() { r.gates[i%3].mute = true })
+			r.Do((i+1)%3, "PUBLISH", "c", strconv.Itoa(i))
+			r.Stop(i % 3)
+			r.gates[i%3].cutNow()
+			r.Run(i % 3)
+			r.AwaitReady()
+			a.hears(strconv.Itoa(i))
+			time.Sleep(100 * time.Millisecond)
+		}
+		require.Zero(r.t, r.proxy.status().Gaps)
+	})
+}
+
+func TestARestartOfAllMembersIsAGap(t *testing.T) {
+	scenario(t, 1, func(r *rig, _ *app) {
+		a, celery := r.connect(), r.connect()
+		a.do("SUBSCRIBE c")
+		celery.do("SUBSCRIBE celery-task-meta-1")
+		r.Stop(0)
+		r.Run(0)
+		require.Equal(r.t, "EOF", celery.read(1), "it then reads the result")
+		r.await("both gaps", func(s status) bool { return s.Gaps == 2 })
+		a.hears("")
+		r.Do(0, "PUBLISH", "c", "1")
+		a.hears("1")
+	})
+}
+
+func TestMessagesBeyondTheirMemoryAreAGap(t *testing.T) {
+	scenario(t, 3, func(r *rig, _ *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		r.missing(strings.Repeat("PUBLISH other "+strings.Repeat("x", 500_000)+";", 5) + "PUBLISH c 1")
+		a.hears("1")
+		require.EqualValues(r.t, 1, r.proxy.status().Gaps)
+	}, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+}
+
+func TestAResumeNeedsThePresentRights(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("ACL SETUSER app on >secret +@all &c", "+OK")
+		a := r.connect()
+		a.do("AUTH app secret; SUBSCRIBE c")
+		r.gates[0].set(func() { r.gates[0].mute = true })
+		admin.check("ACL SETUSER app -subscribe; PUBLISH c secret", "+OK :1")
+		r.gates[0].cutNow()
+		require.Equal(r.t, "EOF", a.read(1))
+	})
+}
+
+func TestBelowTheLevelEachFailoverIsAGap(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, 3, inproc.Supporting(release.Sixth))
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		r.Do(1, "PUBLISH", "c", "1")
+		a.hears("1")
+		r.missing("PUBLISH c 2")
+		r.Do(2, "PUBLISH", "c", "3")
+		a.hears("3")
+		require.EqualValues(t, 1, r.proxy.status().Gaps)
+	})
+}
+
+func TestOnlyTheSubscriberOfAProxyMakesMembersKeepMessages(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, admin *app) {
+		kept := func() int {
+			admin.do("PUBLISH c m")
+			return dial(r.t, r.Addrs[2]).number("INFO stats", "pubsub_kept_bytes")
+		}
+		dial(r.t, r.Addrs[1]).do("SUBSCRIBE c")
+		require.Zero(r.t, kept())
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		require.Positive(r.t, kept())
+		require.NoError(r.t, a.conn.Close())
+		time.Sleep(15 * time.Second)
+		require.Zero(r.t, kept())
+		r.connect().do("SUBSCRIBE c")
+		r.Stop(1)
+		time.Sleep(5 * time.Second)
+		require.Zero(r.t, admin.number("INFO stats", "pubsub_dropped_messages"), "a notice is no message")
+	})
+}
+
+func TestAMemberDropsAMessageThatItsProxyHasGivenUp(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		subscriber, stale := dial(r.t, r.Addrs[0]), dial(r.t, r.Addrs[0])
+		subscriber.do("SUBSCRIBE c")
+		stale.do("DISKV.RELAY stale")
+		admin.do("CLIENT PAUSE 300 WRITE")
+		_, err := stale.conn.Write(resp.AppendCommand(nil, resp.Words("DISKV.AWAITED PUBLISH c old")...))
+		require.NoError(r.t, err)
+		closeWrite(stale.conn)
+		require.NotContains(r.t, stale.read(1), ":1")
+		r.connect().check("PUBLISH c new", ":1")
+		subscriber.hears("new")
+	})
+}

@@ -1,0 +1,103 @@
+package proxy
+
+import (
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resume"
+)
+
+// The proxy follows each subscriber with a cursor, from which the next member replays (package resume). A message may match several
+// subscriptions. The proxy holds its copies until their mark has come, so a link that breaks passes on all of them or none.
+
+// following is the part of a link for that.
+type following struct {
+	possible bool   // the member knows the prefix
+	resumes  bool   // it will replay, so the messages before its first position would come twice
+	marked   bool   // that position has come, and a mark follows each message
+	held     []byte // the copies of the next message
+}
+
+// resubscribe appends the commands that begin the subscriptions again. The last one asks for the replay.
+func (c *Conn) resubscribe() {
+	l := &c.link
+	l.following.resumes = l.following.possible && len(c.cursor) > 0 && c.state.subscriptions() > 0
+	last := relay.Prefix{Follows: l.following.possible, Cursor: c.cursor.Append(nil)}
+	l.requests = c.state.appendSubscriptions(l.requests, &last)
+}
+
+// takeMessage takes a copy of a published message.
+func (c *Conn) takeMessage(push []byte) {
+	f := &c.link.following
+	switch {
+	case f.marked:
+		f.held = append(f.held, push...)
+	case !f.resumes:
+		c.send(push)
+	}
+}
+
+// takeFrame takes a mark or a position.
+func (c *Conn) takeFrame(push []byte) {
+	frame, err := resume.ParseFrame(push)
+	switch {
+	case err != nil:
+		c.breakLink("the member has sent a malformed position")
+	case frame.IsMark:
+		c.takeMark(frame.ID)
+	default:
+		c.takePosition(frame.Position)
+	}
+}
+
+func (c *Conn) takeMark(id resume.ID) {
+	f := &c.link.following
+	fresh := c.cursor.Pass(id)
+	if fresh {
+		c.send(f.held)
+	}
+	f.dropHeld()
+}
+
+// dropHeld forgets the held copies, and keeps only a small buffer.
+func (f *following) dropHeld() {
+	const small = 512
+	f.held = f.held[:0]
+	if cap(f.held) > small {
+		f.held = nil
+	}
+}
+
+func (c *Conn) takePosition(p resume.Position) {
+	f, cursor := &c.link.following, c.cursor
+	resumes := f.resumes && !f.marked
+	var gap bool
+	if resumes {
+		gap = cursor.Resume(p)
+	} else {
+		gap = cursor.Advance(p)
+	}
+	gap = gap && c.state.subscriptions() > 0
+	if gap && c.otherWitness() != "" {
+		c.askWitness(c.otherWitness())
+		return
+	}
+	c.cursor = cursor
+	f.marked = true
+	if resumes {
+		c.absence.proved = !gap
+	}
+	if gap {
+		c.noteGap()
+	}
+}
+
+// isMessage reports whether a push is a message that a mark would follow. It takes its first word and the rest.
+func isMessage(word, rest []byte) bool {
+	switch string(word) {
+	case "pmessage", "smessage":
+		return true
+	case "message":
+		channel, _ := cutFrame(rest)
+		return string(stringOf(channel)) != invalidations
+	}
+	return false
+}

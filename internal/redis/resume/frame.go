@@ -1,0 +1,73 @@
+package resume
+
+import (
+	"bytes"
+
+	"diskv/internal/redis/resp"
+	"diskv/internal/wire"
+)
+
+// Position tells a subscriber how far its member has come in each source. The member's own comes first. It is empty while the
+// member names no messages, as below feature level 0.7.
+type Position []Progress
+
+// Progress is the part of a position for one source.
+type Progress struct {
+	Latest ID  // no later message of the source up to this one will follow
+	Missed Seq // the last message that the member could not deliver
+}
+
+// Frame is a mark or a position on the link of a subscriber. Also in RESP2 it is a push with one string, which no message is:
+//
+//	mark      'm'  ID
+//	position  'p'  for each source: ID of Latest, 8 number and 4 index of Missed
+type Frame struct {
+	IsMark   bool
+	ID       ID
+	Position Position
+}
+
+const (
+	frameHead              = ">1\r\n$"
+	markKind, positionKind = 'm', 'p'
+)
+
+// AppendMark appends the frame that follows a message.
+func AppendMark(dst []byte, id ID) []byte {
+	var content [1 + IDBytes]byte
+	return appendFrame(dst, id.Append(append(content[:0], markKind)))
+}
+
+// AppendFrame appends the frame of the position.
+func (p Position) AppendFrame(dst []byte) []byte {
+	content := []byte{positionKind}
+	for _, s := range p {
+		content = s.Missed.appendSeq(s.Latest.Append(content))
+	}
+	return appendFrame(dst, content)
+}
+
+func appendFrame(dst, content []byte) []byte {
+	return resp.AppendBulk(resp.AppendPush(dst, 1), content)
+}
+
+// IsFrame reports whether a whole reply or push is a frame.
+func IsFrame(reply []byte) bool { return bytes.HasPrefix(reply, []byte(frameHead)) }
+
+// ParseFrame decodes a whole push for which [IsFrame] holds.
+func ParseFrame(push []byte) (f Frame, err error) {
+	_, content, _ := bytes.Cut(push[len(frameHead):], []byte("\r\n"))
+	r := wire.NewReader(bytes.TrimSuffix(content, []byte("\r\n")))
+	switch r.Uint8() {
+	case markKind:
+		f.IsMark = true
+		f.ID = readID(r)
+	case positionKind:
+		for r.Len() >= IDBytes+seqBytes && len(f.Position) < maxSources {
+			f.Position = append(f.Position, Progress{readID(r), readSeq(r)})
+		}
+	default:
+		r.Fail(wire.ErrBadValue)
+	}
+	return f, r.Close()
+}

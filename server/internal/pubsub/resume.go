@@ -1,0 +1,65 @@
+package pubsub
+
+import (
+	"maps"
+	"slices"
+
+	"diskv/internal/redis/resume"
+	"diskv/server/internal/mempool"
+)
+
+// This file has what the other members and the handlers ask of a broker's keeper.
+
+// OnAnnouncement sets the function that tells the other members the ID of this one's last plain message, and whether it needs their
+// messages kept. It runs under the lock of the broker, and must not block. The broker must not be in use yet.
+func (b *Broker) OnAnnouncement(announce func(own resume.ID, hasFollowers bool)) {
+	b.keeper.announce = announce
+}
+
+// Announced takes such an ID of another member, behind its messages.
+func (b *Broker) Announced(id resume.ID) {
+	b.lock()
+	defer b.mu.Unlock()
+	b.keeper.ring.Lose(id)
+	b.keeper.reportNews()
+}
+
+// Keep keeps the messages of the next seconds, and returns the ID of this member's last plain message.
+func (b *Broker) Keep() resume.ID {
+	b.lock()
+	defer b.mu.Unlock()
+	b.keeper.want()
+	return b.keeper.ring.Own()
+}
+
+// CouldKeep reports whether the group can resume subscribers, but this member keeps no messages now. It never blocks.
+func (b *Broker) CouldKeep() bool { return b.keeper.enabled.Load() && !b.keeper.keeps.Load() }
+
+// Listens reports whether this member has subscribers, or keeps messages for those of another one. It never blocks.
+func (b *Broker) Listens() bool { return b.bytes.Load() > 0 || b.keeper.keeps.Load() }
+
+// KeptBytes returns the memory of the kept messages. It never blocks.
+func (b *Broker) KeptBytes() int64 { return b.memory.Used(mempool.KeptMessages) }
+
+// follow replays the messages behind the cursor of a subscriber, if its proxy has asked for that. The caller holds the lock.
+func (b *Broker) follow(s *Subscriber) {
+	if s.Asks && !s.follows {
+		for _, m := range b.keeper.follow(s, s.Cursor) {
+			b.send(&delivery{Message: *m, only: s})
+		}
+	}
+	b.keeper.track(s)
+}
+
+// plainChannels returns the channels whose messages a replay needs, or nil if a pattern may match any.
+func (s *Subscriber) plainChannels(resumes bool) []string {
+	channels := []string{}
+	if !resumes {
+		return channels
+	}
+	if s.Count(Patterns) > 0 {
+		return nil
+	}
+	channels = slices.AppendSeq(channels, maps.Keys(s.names[Channels]))
+	return slices.AppendSeq(channels, maps.Keys(s.names[ShardChannels]))
+}

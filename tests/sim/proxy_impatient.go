@@ -1,0 +1,85 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
+)
+
+// An impatient application appends rising numbers to a list. After a timeout it closes its connection, and goes on at once with a new
+// one. It checks these rules:
+//
+//   - A write that it has given up never follows a later one.
+//   - A write that it has given up in a failure before the proxy has sent it never runs.
+
+const impatientList = "p-order"
+
+// impatience is the knowledge of that application.
+type impatience struct {
+	timeout time.Duration
+	next    int
+	sent    map[int]bool // the numbers that the proxy has passed to a link
+	dropped []int        // those that must never run
+}
+
+// runImpatient writes until its first timeout.
+func (s *sidecar) runImpatient() {
+	a, m := s.connect(), s.impatience
+	var next func()
+	next = func() {
+		m.next++
+		number, answered := m.next, false
+		a.send(a.add(nil, "RPUSH "+impatientList+" "+strconv.Itoa(number), func(resp.Value) { answered = true }), next)
+		s.w.after(m.timeout, func() {
+			if !answered && !a.left {
+				a.giveUp(number)
+			} else if a.failed && !s.w.calm && number == m.next {
+				s.runImpatient()
+			}
+		})
+	}
+	next()
+}
+
+// giveUp closes the connection during a write, and begins the next one.
+func (a *application) giveUp(number int) {
+	s, m := a.s, a.s.impatience
+	s.w.mark("proxy: client gives up")
+	a.leave()
+	if !m.sent[number] && !s.core.Members().Ready() {
+		s.w.mark("proxy: client gives up an unsent write")
+		m.dropped = append(m.dropped, number)
+	}
+	if !s.w.calm {
+		s.runImpatient()
+	}
+}
+
+func newImpatience(d dice) *impatience {
+	return &impatience{timeout: d.between(relay.GivesUpAfter, 2*relay.GivesUpAfter), sent: map[int]bool{}}
+}
+
+// noteSent notes a command that the proxy has passed to a link.
+func (m *impatience) noteSent(args [][]byte) {
+	if _, args = relay.Cut(args); len(args) == 3 && string(args[1]) == impatientList {
+		m.sent[must(strconv.Atoi(string(args[2])))] = true
+	}
+}
+
+// checkOrder checks the list at the end. A session that the group has forgotten cannot be revoked.
+func (s *sidecar) checkOrder(list resp.Value) {
+	last := 0
+	for _, element := range list.Elems {
+		number := must(strconv.Atoi(string(element.Str)))
+		if slices.Contains(s.impatience.dropped, number) {
+			s.w.fail("write %d has run, although its client had given it up", number)
+		}
+		if number <= last && s.excuses == 0 {
+			s.w.fail("write %d of the impatient client follows write %d", number, last)
+		}
+		last = number
+	}
+}
