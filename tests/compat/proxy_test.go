@@ -46,15 +46,7 @@ func TestLibrariesSeeNoFailoverThroughTheProxy(t *testing.T) {
 
 	url := "redis://app:" + g.password + "@" + address
 	for _, app := range apps {
-		driver, err := os.ReadFile("testdata/proxy/" + app.driver)
-		require.NoError(t, err)
-		file := filepath.Join(g.dir, "use-"+app.name+filepath.Ext(app.driver))
-		if app.command == nil {
-			file = buildGo(t, string(driver))
-		} else {
-			require.NoError(t, os.WriteFile(file, driver, 0o600))
-		}
-		app.Child = g.spawn(t, app.name, []string{"KEY=numbers:" + app.name, "REDIS_URL=" + url}, slices.Concat(app.command, []string{file})...)
+		app.startDriver(t, g, "REDIS_URL="+url)
 	}
 	db := redis.NewClient(&redis.Options{Addr: address, Username: "app", Password: g.password, ReadTimeout: patience})
 	defer db.Close()
@@ -70,6 +62,20 @@ func TestLibrariesSeeNoFailoverThroughTheProxy(t *testing.T) {
 	g.ctl(t, "leader move", strconv.Itoa(used()))
 	g.members[used()].Kill()
 	requireEachNumberOnce(t, db, apps)
+}
+
+// startDriver runs the driver of an application in the directory of a group.
+func (a *application) startDriver(t *testing.T, g *productionGroup, variables ...string) {
+	t.Helper()
+	driver, err := os.ReadFile("testdata/proxy/" + a.driver)
+	require.NoError(t, err)
+	file := filepath.Join(g.dir, "use-"+a.name+filepath.Ext(a.driver))
+	if a.command == nil {
+		file = buildGo(t, string(driver))
+	} else {
+		require.NoError(t, os.WriteFile(file, driver, 0o600))
+	}
+	a.Child = g.spawn(t, a.name, append(variables, "KEY=numbers:"+a.name), slices.Concat(a.command, []string{file})...)
 }
 
 // requireEachNumberOnce waits until each application has had further writes acknowledged, and its list has each of them once.

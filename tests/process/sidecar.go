@@ -16,12 +16,17 @@ type Sidecar struct {
 
 // StartSidecar starts a proxy for a plain group, and waits until it listens. The caller must end it.
 func (g *Group) StartSidecar(ctx context.Context) (*Sidecar, error) {
+	return g.StartSidecarOf(ctx, g.options.Binary)
+}
+
+// StartSidecarOf is StartSidecar with another program than that of the members.
+func (g *Group) StartSidecarOf(ctx context.Context, binary string) (*Sidecar, error) {
 	ports, err := FreePorts(1)
 	if err != nil {
 		return nil, err
 	}
 	s := &Sidecar{Addr: ports[0]}
-	cmd := exec.Command(g.options.Binary, "proxy", "--listen", s.Addr, "--members", strings.Join(g.Public, ","))
+	cmd := exec.Command(binary, "proxy", "--listen", s.Addr, "--members", strings.Join(g.Public, ","))
 	s.Child, err = Spawn(cmd, filepath.Join(g.options.Dir, "proxy.log"))
 	if err != nil {
 		return nil, err

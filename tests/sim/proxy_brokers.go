@@ -118,7 +118,7 @@ func (b *broker) relay(arrive func(*broker)) {
 	w := b.s.w
 	for _, n := range w.nodes {
 		other := b.s.brokers[n]
-		if other == nil || other == b || !w.calm && b.s.dice.chance(b.s.harm/20) {
+		if other == nil || other == b || !w.calm && b.s.dice.chance(b.s.harm/5) {
 			continue
 		}
 		b.arrival[other] = max(b.arrival[other]+1, max(w.now, n.paused)+w.net.clientDelay())

@@ -12,17 +12,18 @@ import (
 // An impatient application appends rising numbers to a list. After a timeout it closes its connection, and goes on at once with a new
 // one. It checks these rules:
 //
-//   - A write that it has given up never follows a later one.
+//   - A write that it has given up never follows a later one, unless it had no number, as below level 0.6.
 //   - A write that it has given up in a failure before the proxy has sent it never runs.
 
 const impatientList = "p-order"
 
 // impatience is the knowledge of that application.
 type impatience struct {
-	timeout time.Duration
-	next    int
-	sent    map[int]bool // the numbers that the proxy has passed to a link
-	dropped []int        // those that must never run
+	timeout     time.Duration
+	next        int
+	sent        map[int]bool // the numbers that the proxy has passed to a link
+	unprotected []int        // those that it has passed on without a session
+	dropped     []int        // those that must never run
 }
 
 // runImpatient writes until its first timeout.
@@ -64,8 +65,14 @@ func newImpatience(d dice) *impatience {
 
 // noteSent notes a command that the proxy has passed to a link.
 func (m *impatience) noteSent(args [][]byte) {
-	if _, args = relay.Cut(args); len(args) == 3 && string(args[1]) == impatientList {
-		m.sent[must(strconv.Atoi(string(args[2])))] = true
+	prefix, args := relay.Cut(args)
+	if len(args) != 3 || string(args[1]) != impatientList {
+		return
+	}
+	number := must(strconv.Atoi(string(args[2])))
+	m.sent[number] = true
+	if prefix.Seq == 0 {
+		m.unprotected = append(m.unprotected, number)
 	}
 }
 
@@ -76,6 +83,9 @@ func (s *sidecar) checkOrder(list resp.Value) {
 		number := must(strconv.Atoi(string(element.Str)))
 		if slices.Contains(s.impatience.dropped, number) {
 			s.w.fail("write %d has run, although its client had given it up", number)
+		}
+		if slices.Contains(s.impatience.unprotected, number) {
+			continue
 		}
 		if number <= last && s.excuses == 0 {
 			s.w.fail("write %d of the impatient client follows write %d", number, last)

@@ -51,7 +51,7 @@ func TestASubscriberMissesNoKindOfMessage(t *testing.T) {
 				a := r.connect()
 				admin.do("PUBLISH c before; EVAL \"redis.call('PUBLISH', 'c', 'before')\" 0")
 				a.do(hello + "; SUBSCRIBE c; PSUBSCRIBE c*; SSUBSCRIBE s; SUBSCRIBE __keyspace@0__:k")
-				admin.do("PUBLISH late before; PUBLISH c 1; GET k")
+				admin.do("PUBLISH c 1; PUBLISH late before; GET k")
 				a.hears("1 1 keymiss")
 				a.do("SUBSCRIBE late")
 				r.missing("PUBLISH c 2; EVAL \"redis.call('PUBLISH', 'cx', 3) redis.call('PUBLISH', 'cx', 4)\" 0; PUBLISH other x; SPUBLISH s 5; SET k v; PUBLISH late 6")
