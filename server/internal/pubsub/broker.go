@@ -91,7 +91,7 @@ func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
 				}
 			}
 			relay(all)
-		case <-b.keeper.started:
+		case <-b.keeper.joined:
 			b.locked(b.keeper.greet)
 		case <-tick.C:
 			b.locked(b.keeper.tick)

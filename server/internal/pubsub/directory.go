@@ -25,6 +25,7 @@ type Directory struct {
 	Calls Calls
 
 	link    Link
+	joined  func() // a peer has begun a stream, as after its start
 	summary atomicptr.To[summary] // nil before the first renewal
 	habits  habits
 
@@ -78,6 +79,7 @@ const (
 // must not be in use yet.
 func NewDirectory(b *Broker, link Link) *Directory {
 	b.directory = &Directory{link: link, own: map[audience.Topic]int64{}, channels: map[audience.Topic]int64{}, patterns: map[string]int64{}}
+	b.directory.joined = b.keeper.noteJoined
 	b.directory.habits.seed = maphash.MakeSeed()
 	return b.directory
 }
@@ -175,6 +177,7 @@ func (d *Directory) release(p *peer, at position) {
 // take applies the counts of an update, if it is the next one. It returns true if one of them rises.
 func (d *Directory) take(p *peer, u *update) (rises bool) {
 	if u.at.number == 1 && u.at.stream != p.received.stream {
+		d.joined()
 		d.forget(p)
 		p.received = position{stream: u.at.stream}
 		p.counts = map[audience.Topic]int64{}

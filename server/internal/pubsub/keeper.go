@@ -16,7 +16,7 @@ import (
 type keeper struct {
 	enabled atomic.Bool   // the group can resume subscribers
 	keeps   atomic.Bool   // it does now
-	started chan struct{} // capacity 1; has an element when the keeper has been enabled
+	joined  chan struct{} // capacity 1; has an element when another member may have started
 
 	memory   *mempool.Pool
 	counted  int64 // bytes of the ring in that pool
@@ -32,35 +32,35 @@ type keeper struct {
 func newKeeper(memory *mempool.Pool) *keeper {
 	own := resume.FirstProcess + resume.Source(rand.Uint64()>>1)
 	return &keeper{
-		started: make(chan struct{}, 1), memory: memory, announce: func(resume.ID, bool) {},
+		joined: make(chan struct{}, 1), memory: memory, announce: func(resume.ID, bool) {},
 		ring: resume.NewRing(own), followers: map[*Subscriber]struct{}{},
 	}
 }
 
-// enable turns the keeper on or off. It never blocks, and needs no lock.
-func (k *keeper) enable(on bool) {
-	if k.enabled.Load() == on {
-		return
-	}
-	k.enabled.Store(on)
+// noteJoined has a member that may be new greeted before the next tick. It never blocks, and needs no lock.
+func (k *keeper) noteJoined() {
 	select {
-	case k.started <- struct{}{}:
+	case k.joined <- struct{}{}:
 	default:
 	}
 }
 
-// greet tells the other members how far this one has come. They answer a new one, so it soon knows whether to keep messages.
+// greet tells the other members how far this one has come, and whether to keep messages. A member that keeps none says nothing.
 func (k *keeper) greet() {
-	if k.enabled.Load() {
+	if k.keeps.Load() {
 		k.announce(k.ring.Own(), len(k.followers) > 0)
 	}
 }
 
-// want keeps the messages of the next seconds.
+// want keeps the messages of the next seconds, if the group can resume subscribers.
 func (k *keeper) want() {
-	if !k.enabled.Load() {
-		return
+	if k.enabled.Load() {
+		k.keep()
 	}
+}
+
+// keep is want for another member, which may know the level of the group before this one has applied it.
+func (k *keeper) keep() {
 	k.ring.Want()
 	if !k.keeps.Load() {
 		k.keeps.Store(true)
@@ -84,9 +84,7 @@ func (k *keeper) report() {
 	for s := range k.followers {
 		k.update(s)
 	}
-	if k.keeps.Load() {
-		k.greet()
-	}
+	k.greet()
 }
 
 // reportNews is report, if that cannot wait for the next tick.

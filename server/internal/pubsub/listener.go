@@ -59,7 +59,7 @@ func (l *Listener) Follow(r *replica.Replica) {
 		l.applied = applied
 		l.broker.feed.reach(resume.EndOfSlot(uint64(applied)))
 	}
-	l.broker.keeper.enable(r.Level() >= release.ResumedSubscribers && !l.store.Sharded())
+	l.broker.keeper.enabled.Store(r.Level() >= release.ResumedSubscribers && !l.store.Sharded())
 }
 
 // Inherited returns the last slot of earlier leaders, if this member leads.

@@ -28,7 +28,7 @@ func (b *Broker) Announced(id resume.ID) {
 func (b *Broker) Keep() resume.ID {
 	b.lock()
 	defer b.mu.Unlock()
-	b.keeper.want()
+	b.keeper.keep()
 	return b.keeper.ring.Own()
 }
 

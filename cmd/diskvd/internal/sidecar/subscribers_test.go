@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/server"
@@ -87,7 +88,7 @@ func TestASubscriberOutlastsARollingRestart(t *testing.T) {
 			r.Run(i % 3)
 			r.AwaitReady()
 			a.hears(strconv.Itoa(i))
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(3 * proxy.ProbeInterval) // the proxy and the other members notice the return
 		}
 		require.Zero(r.t, r.proxy.status().Gaps)
 	})
