@@ -54,6 +54,12 @@ func TestARiderFollowsThePopOfABlockedClient(t *testing.T) {
 		c.awaitBlockedClients(1)
 		require.Equal(t, "1, 0, 1, 1", c.exchangeAll("LPUSH jobs first, LLEN jobs, LPUSH jobs second, LLEN jobs"))
 		require.Equal(t, `["jobs" "first"]`, worker.receive())
+
+		c.do("DEL jobs")
+		require.NoError(t, worker.Send("BRPOP", "jobs", "0"))
+		c.awaitBlockedClients(1)
+		require.Equal(t, "1, 0, OK", c.exchangeAll("LPUSH jobs third, LLEN jobs, SET other v"))
+		require.Equal(t, `["jobs" "third"]`, worker.receive())
 	})
 }
 
