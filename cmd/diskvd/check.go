@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"os"
 	"slices"
@@ -65,7 +66,11 @@ func checkOwner(opts *server.Options) error {
 	if join.Needed(opts) {
 		return nil
 	}
-	return datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
+	err := datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
+	if errors.Is(err, fs.ErrPermission) { // checkPaths notes that
+		return nil
+	}
+	return err
 }
 
 // addEach adds the problems in an error that are new, each with its line of the config file.

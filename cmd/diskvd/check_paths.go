@@ -16,7 +16,11 @@ import (
 	"diskv/internal/sys/dirnames"
 )
 
-// checkPaths returns the reasons why a start could not create its log file or its unix sockets.
+// localError is a fault of this machine or this user, and not of the settings.
+type localError struct{ error }
+
+// checkPaths returns the reasons why a start could not create its log file or its unix sockets. A directory that is missing or
+// closed to this user gets only a note, because the check may run on another machine than the start.
 func (o *serveOptions) checkPaths() error {
 	var problems conf.Problems
 	if err := o.checkLogFile(); err != nil {
@@ -44,7 +48,15 @@ func (o *serveOptions) checkPaths() error {
 			problems.Add(o.locate(fmt.Errorf("--%s %s: %w", port[0], port[1], err)))
 		}
 	}
-	return problems.Err()
+	var refusals conf.Problems
+	for _, problem := range problems {
+		if errors.As(problem, new(localError)) {
+			o.warnings.add(problem.Error())
+		} else {
+			refusals.Add(problem)
+		}
+	}
+	return refusals.Err()
 }
 
 // warnOfOptionalFiles notes the files of directives that a start would do without.
@@ -101,7 +113,7 @@ func (o *serveOptions) checkDataDirectory() error {
 	}
 	for !exists(dir) && dir != filepath.Dir(dir) {
 		if target, err := os.Readlink(filepath.Clean(dir)); err == nil {
-			return fmt.Errorf("%s is a link to %s, which does not exist: mount or make that, or give another path", dir, target)
+			return localError{fmt.Errorf("%s is a link to %s, which does not exist: mount or make that before a start here, or give another path", dir, target)}
 		}
 		dir = filepath.Dir(dir)
 	}
@@ -176,7 +188,9 @@ func checkDirectoryOf(path string, made ...string) error {
 	case errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(made, func(m string) bool { return m != "" && encloses(dir, m) }):
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the directory %s does not exist: make it, or give another path", dir)
+		return localError{fmt.Errorf("the directory %s does not exist: make it before a start here, or give another path", dir)}
+	case errors.Is(err, fs.ErrPermission):
+		return localError{fmt.Errorf("%w: give another path, or run the check as the user of diskvd", err)}
 	case err != nil:
 		return fmt.Errorf("%w: give another path", err)
 	case !info.IsDir():
@@ -187,7 +201,7 @@ func checkDirectoryOf(path string, made ...string) error {
 
 func checkAccess(path string, mode uint32) error {
 	if err := unix.Access(path, mode); err != nil {
-		return fmt.Errorf("this user cannot write to %s: %w: give another path, or run the check as the user of diskvd", path, err)
+		return localError{fmt.Errorf("this user cannot write to %s: %w: give another path, or run the check as the user of diskvd", path, err)}
 	}
 	return nil
 }

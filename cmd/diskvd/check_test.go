@@ -68,7 +68,12 @@ func TestCheckSeesPathsThatAStartCannotCreate(t *testing.T) {
 	} {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
 		require.Contains(t, got.stdout, want)
-		require.Contains(t, got.stderr, "1 problem would stop the start", content)
+		if strings.Contains(got.stdout, "does not exist") { // the start may be on another machine
+			require.Regexp(t, `(?s)^note: conf:\d: .*\nthe configuration is valid\n$`, got.stdout)
+			require.Zero(t, got.status, content)
+		} else {
+			require.Contains(t, got.stderr, "1 problem would stop the start", content)
+		}
 	}
 	for _, content := range []string{"unixsocket s", "dir new\nunixsocket s", "dir new/data\nlisten unix:new/s", "logfile logs/log", "http 127.0.0.2:7379"} {
 		got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", content))
