@@ -142,7 +142,7 @@ func (o *serveOptions) setFlags(f *configFile) error {
 			value = strings.ToLower(value)
 		}
 		if err := flag.Value.Set(value); err != nil {
-			problems.Add(d.Errorf("%s %q: %w", d.Name, value, err))
+			problems.Add(d.Errorf("%s %q: %w", d.Name, input.WithoutLogin(value), err))
 			_ = setDefault(flag) // a refused value may leave a zero, and so cause further errors
 			continue
 		}

@@ -31,7 +31,7 @@ func writeFile(t *testing.T, path, content string) string {
 // configured returns the options for a config file, an environment and a command line.
 func configured(t *testing.T, content string, env map[string]string, args ...string) server.Options {
 	t.Helper()
-	o := &serveOptions{env: envOf(env), warnings: new(warnings)}
+	o := newOptions(envOf(env))
 	cmd := serveCommand(o)
 	require.NoError(t, cmd.ParseFlags(append(args, "--config", writeFile(t, filepath.Join(t.TempDir(), "conf"), content))))
 	require.NoError(t, cli.Environment(cmd.Flags(), o.env))

@@ -27,10 +27,9 @@ The demo takes about ten seconds, and removes its processes and files, also afte
 			if err != nil {
 				return fmt.Errorf("find the program for the members: %w", err)
 			}
-			// A closed terminal or pipe must not skip the cleanup.
+			// A closed terminal must not skip the cleanup.
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGHUP)
 			defer stop()
-			signal.Ignore(syscall.SIGPIPE)
 			return demo.Run(ctx, program, cmd.OutOrStdout(), keep)
 		},
 	}

@@ -29,8 +29,8 @@ type devOptions struct {
 // maxDevGroups limits the groups in one process. Experiments need no more.
 const maxDevGroups = 16
 
-func devCommand(w *warnings) *cobra.Command {
-	o := &devOptions{serveOptions: serveOptions{warnings: w}}
+func devCommand(frame *frame) *cobra.Command {
+	o := &devOptions{serveOptions: serveOptions{frame: frame}}
 	cmd := &cobra.Command{
 		Use: "dev", Short: "Run a whole cluster in one process, for development", Args: cli.Arguments(0, 0), RunE: o.run,
 		Example: `  diskvd dev --replicas 3             one group
@@ -38,6 +38,7 @@ func devCommand(w *warnings) *cobra.Command {
 	}
 	f := cmd.Flags()
 	o.tuningFlags(f)
+	bind(f, "log", &o.logFormat)
 	o.storeFlags(f)
 	f.StringVar(&o.dir, "dir", "./diskv-dev", "`directory` that holds the members' directories")
 	f.IntVar(&o.replicas, "replicas", 3, "`number` of members of each group, 1 to 7")

@@ -21,23 +21,19 @@ import (
 
 // serveOptions holds the flags of a replica.
 type serveOptions struct {
+	*frame
 	opts         server.Options
 	peers        []string // a list for each occurrence of the flag
 	shardmasters []string
 	join         []string
 	replace      string
 	read         string
-	logFormat    string
-	log          logFile
 	snapshot     int64
 	upgradeDelay time.Duration
 	protected    bool
 	check        bool
 	refused      conf.Problems // of the flags and the variables, for --check
-	env          func(string) (string, bool)
-	onHangup     hangupSource
-	warnings     *warnings
-	latecomer    bool // see errLatecomer
+	latecomer    bool          // see errLatecomer
 
 	// From the file of --config.
 	places    map[string]conf.Directive // of the flags that it has set
@@ -63,7 +59,7 @@ func (o *serveOptions) memberFlags(f *pflag.FlagSet) {
 	bind(f, "bootstrap", &o.opts.Bootstrap)
 	o.tuningFlags(f)
 	cli.Verbatim(f, "archive") // see sharedSettings
-	bind(f, "log-file", &o.log.path)
+	o.logFlags(f)
 	bind(f, "password-file", &o.opts.PasswordFile)
 	bind(f, "cluster-secret-file", &o.opts.ClusterSecretFile)
 	bind(f, "tls-cert-file", &o.opts.TLS.Cert)
@@ -98,7 +94,6 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 	bind(f, "election-timeout", &o.opts.Replica.ElectionTimeout)
 	bind(f, "slow-sync", &o.opts.SlowSync)
 	bind(f, "upgrade-delay", &o.upgradeDelay)
-	bind(f, "log", &o.logFormat)
 	f.StringVar(&o.read, "read", "quorum", "quorum or lease; it has no effect, because the setting local-reads decides")
 	f.Lookup("read").Hidden = true // only for the command lines from before release 0.1
 }
@@ -108,20 +103,12 @@ func (o *serveOptions) tuningFlags(f *pflag.FlagSet) {
 func (o *serveOptions) options(cmd *cobra.Command) (server.Options, error) {
 	out := o.opts
 	out.Replica.SnapshotMinBytes, out.Replica.UpgradeDelay = o.snapshot, max(o.upgradeDelay, 1)
-	log := cmd.ErrOrStderr()
-	if o.log.path != "" {
-		log = &o.log
-	}
 	out.LogFormat, out.LogFile = o.logFormat, o.log.path
 	out.LogLevel = new(slog.LevelVar)
-	handling := &slog.HandlerOptions{Level: out.LogLevel}
-	switch o.logFormat {
-	case "text":
-		out.Logger = slog.New(slog.NewTextHandler(log, handling))
-	case "json":
-		out.Logger = slog.New(slog.NewJSONHandler(log, handling))
-	default:
-		return out, fmt.Errorf("--log %q: must be text or json", o.logFormat)
+	var err error
+	out.Logger, err = o.newLogger(out.LogLevel)
+	if err != nil {
+		return out, err
 	}
 	if o.read != "quorum" && o.read != "lease" {
 		return out, fmt.Errorf("--read %q: must be quorum or lease", o.read)

@@ -17,7 +17,7 @@ import (
 
 func TestFlagsAreThoseOfTheTable(t *testing.T) {
 	var names []string
-	serveCommand(new(serveOptions)).Flags().VisitAll(func(f *pflag.Flag) {
+	serveCommand(newOptions(noEnv)).Flags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden {
 			names = append(names, f.Name)
 		}
@@ -33,7 +33,7 @@ func TestFlagsReadTheUnitsOfTheTable(t *testing.T) {
 		if !s.Flag || s.Unit == settingdef.Text {
 			continue
 		}
-		cmd := cli.Root(serveCommand(new(serveOptions)))
+		cmd := cli.Root(serveCommand(newOptions(noEnv)))
 		cmd.RunE = func(*cobra.Command, []string) error { return nil }
 		require.NoError(t, new(cli.Program).Execute(t.Context(), cmd, []string{"--" + s.Name + "=" + spellings[s.Unit][0]}))
 		require.Equal(t, spellings[s.Unit][1], cmd.Flags().Lookup(s.Name).Value.String(), s.Name)

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,11 +48,27 @@ func adviseOnHabits(root *cobra.Command) {
 	})
 	root.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.ContainsAny(args[0], "./") {
-			return cli.Usage("a config file needs its flag: diskvd --config %s", input.ShellWord(args[0]))
+			return cli.Usage("a config file needs its flag: diskvd --config %s", input.ShellWord(input.WithoutLogin(args[0])))
 		}
 		if len(args) > 0 && (args[0] == "yes" || args[0] == "no") {
 			return cli.Usage("a switch takes its value after =, as in --protected-mode=%s", args[0])
 		}
 		return checkArgs(cmd, args)
+	}
+}
+
+// looksLikeAddress matches an argument that the shell may have split off a list.
+var looksLikeAddress = regexp.MustCompile(`^,|^unix:|:\d+(,|$)`)
+
+// adviseOnSplitLists makes the error for --members A, B, C name the space.
+func adviseOnSplitLists(commands ...*cobra.Command) {
+	for _, cmd := range commands {
+		checkArgs := cmd.Args
+		cmd.Args = func(cmd *cobra.Command, args []string) error {
+			if slices.ContainsFunc(args, looksLikeAddress.MatchString) {
+				return cli.Usage("an address stands outside its flag: write the list behind the flag with commas and no spaces, or put it in quotes")
+			}
+			return checkArgs(cmd, args)
+		}
 	}
 }

@@ -23,7 +23,7 @@ import (
 // optionsOf returns the options of a command line, and its warnings.
 func optionsOf(t *testing.T, args ...string) (opts server.Options, warned string, err error) {
 	t.Helper()
-	o := &serveOptions{warnings: new(warnings)}
+	o := newOptions(noEnv)
 	cmd := cli.Root(serveCommand(o))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		opts, err = o.options(cmd)
@@ -73,7 +73,7 @@ func TestSlipInPeersMakesNoSeparateStore(t *testing.T) {
 
 func TestEveryFlagIsAKnownVariable(t *testing.T) {
 	names := []string{"cluster-secret", "password"}
-	for _, cmd := range []*cobra.Command{serveCommand(new(serveOptions)), shardmasterCommand(new(serveOptions)), devCommand(nil), proxyCommand(noEnv)} {
+	for _, cmd := range []*cobra.Command{serveCommand(newOptions(noEnv)), shardmasterCommand(newOptions(noEnv)), devCommand(new(frame)), proxyCommand(new(frame))} {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	}
 	require.Subset(t, cli.ServerSettings, names)
@@ -214,7 +214,7 @@ func TestUnclearFileStartsOnlyInAnOldGroup(t *testing.T) {
 }
 
 func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
-	o := &serveOptions{env: envOf(map[string]string{"DISKV_CLUSTER_SECRET": secret + "\r\n" + secret + "-2\r\n"})}
+	o := newOptions(envOf(map[string]string{"DISKV_CLUSTER_SECRET": secret + "\r\n" + secret + "-2\r\n"}))
 	opts, _, err := optionsOf(t, "--dir", t.TempDir())
 	require.NoError(t, err)
 	all, err := o.sharedSettings(opts)

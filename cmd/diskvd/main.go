@@ -40,6 +40,7 @@ import (
 
 func main() {
 	relaxTimers()
+	signal.Ignore(syscall.SIGPIPE) // the reader of the log may end
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, onHangup, os.Stdout, os.Stderr))
@@ -47,13 +48,14 @@ func main() {
 
 // run is main with its environment as parameters, for tests.
 func run(ctx context.Context, args []string, env func(string) (string, bool), hangups hangupSource, stdout, stderr io.Writer) int {
-	w := new(warnings)
-	p := &cli.Program{Out: stdout, Err: stderr, OnWarning: w.add, OwnHelp: true}
-	member := &serveOptions{env: env, onHangup: hangups, warnings: w}
-	master := &serveOptions{env: env, onHangup: hangups, warnings: w}
+	f := newFrame(env, hangups, stderr)
+	defer f.stderr.Flush()
+	p := &cli.Program{Out: stdout, Err: f.stderr, OnWarning: f.warnings.add, OwnHelp: true}
+	member := &serveOptions{frame: f}
+	master := &serveOptions{frame: f}
 	root := cli.Root(serveCommand(member))
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if cmd.Flags().Lookup("dir") != nil { // the command runs members
+		if cmd.Flags().Lookup("log") != nil { // the command runs members or the proxy
 			p.WarnOfVariables(settingsOf(cmd), env)
 		}
 		if cmd.DisableFlagParsing { // see parseAllFlags
@@ -61,11 +63,12 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 		}
 		return cli.Environment(cmd.Flags(), env)
 	}
-	dev, shardmaster := devCommand(w), shardmasterCommand(master)
+	dev, proxy, shardmaster := devCommand(f), proxyCommand(f), shardmasterCommand(master)
 	cli.GroupFlags(root, flagGroups())
 	cli.GroupFlags(shardmaster, flagGroups())
-	root.AddCommand(demoCommand(), dev, proxyCommand(env), shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
+	root.AddCommand(demoCommand(), dev, proxy, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
 	adviseOnHabits(root)
+	adviseOnSplitLists(root, proxy, shardmaster)
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
 	args = doubleDashes(args)
@@ -74,7 +77,7 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 		master.parseAllFlags(shardmaster)
 	}
 	err := p.Execute(ctx, root, args)
-	w.flush(slog.New(slog.NewTextHandler(stderr, nil))) // they may explain a usage error
+	f.warnings.flush(slog.New(slog.NewTextHandler(f.stderr, nil))) // they may explain a usage error
 	return p.Exit(err)
 }
 
@@ -92,7 +95,7 @@ func settingsOf(cmd *cobra.Command) []string {
 
 func serveCommand(o *serveOptions) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "diskvd", Version: release.Version, RunE: o.run,
+		Use: "diskvd", Version: release.Version, RunE: o.survivingHangups(o.run),
 		Long: `diskvd runs one member of diskv, a replicated, persistent key/value server that speaks
 the Redis protocol. It acknowledges a write once a majority has it on disk.
 
@@ -126,7 +129,7 @@ restart such a member.`,
 func shardmasterCommand(o *serveOptions) *cobra.Command {
 	o.opts.Service = paxos.ServiceShardmaster
 	cmd := &cobra.Command{
-		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.run,
+		Use: "shardmaster", Short: "Run a member of the group that assigns shards to groups", Args: cli.Arguments(0, 0), RunE: o.survivingHangups(o.run),
 		Long: `Run a shardmaster. A sharded cluster has one group of shardmasters, which assigns shards
 to the other groups. Start all its members, run diskvctl init once, and pass their
 addresses to the other groups as --shardmasters. Manage the cluster with diskvctl shard.`,
@@ -139,7 +142,7 @@ addresses to the other groups as --shardmasters. Manage the cluster with diskvct
 }
 
 // run runs one node until the context of cmd ends.
-func (o *serveOptions) run(cmd *cobra.Command, _ []string) error {
+func (o *serveOptions) run(cmd *cobra.Command) error {
 	if o.check {
 		return o.runCheck(cmd)
 	}
@@ -179,13 +182,11 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	if err := o.checkLogName(); err != nil {
 		return cli.UsageError{Err: err}
 	}
-	if err := o.log.open(cmd.ErrOrStderr(), o.warnings); err != nil {
-		return cli.UsageError{Err: err}
-	}
-	defer o.log.close()
 	o.warnOfRelativeArchive(opts.Archive)
-	o.warnings.flush(opts.Logger)
-	defer o.onHangup(func() { reload(opts.Logger, &o.log, opts.TLS) })()
+	if err := o.openLog(opts.Logger, opts.TLS); err != nil {
+		return err
+	}
+	defer o.closeLog()
 	_, used := identityOf(opts.Dir)
 	if !used {
 		o.warnOfRedisData(opts, cmd.ErrOrStderr())
@@ -237,9 +238,7 @@ func (o *serveOptions) serve(ctx context.Context, opts server.Options, q *inquir
 		opts.Logger.Warn("cannot note the literal settings, so the next start asks the other members", "error", err)
 	}
 	defer writePID(o.pidFile, opts.Logger)()
-	if err := notifyStarted(o.env); err != nil {
-		opts.Logger.Warn("cannot report the start to systemd: check NOTIFY_SOCKET", "error", err)
-	}
+	o.reportStart(opts.Logger)
 	running, stop := context.WithCancelCause(ctx)
 	var asking sync.WaitGroup
 	asking.Go(func() {

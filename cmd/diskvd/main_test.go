@@ -5,6 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -47,6 +48,10 @@ func envOf(vars map[string]string) func(string) (string, bool) {
 		v, ok := vars[name]
 		return v, ok
 	}
+}
+
+func newOptions(env func(string) (string, bool)) *serveOptions {
+	return &serveOptions{frame: newFrame(env, nil, io.Discard)}
 }
 
 // outcome is the exit status and the output of a finished run.
@@ -156,7 +161,7 @@ func TestFlagsFromEnvironment(t *testing.T) {
 		"DISKV_SNAPSHOT_MIN_BYTES": "4096", "DISKV_SHARDMASTERS": "m:1, m:2", "DISKV_HTTP": "127.0.0.1:0",
 		"DISKV_PPROF": "true", "DISKV_SLOW_SYNC": "1s",
 	})
-	o := new(serveOptions)
+	o := newOptions(noEnv)
 	cmd := serveCommand(o)
 	require.NoError(t, cmd.ParseFlags([]string{"--max-clients", "7"}))
 	require.NoError(t, cli.Environment(cmd.Flags(), env))
@@ -308,7 +313,7 @@ func TestConfigShowsEveryFlag(t *testing.T) {
 		c, err := process.Dial(addr)
 		require.NoError(t, err)
 		defer c.Close()
-		serveCommand(new(serveOptions)).Flags().VisitAll(func(fl *pflag.Flag) {
+		serveCommand(newOptions(noEnv)).Flags().VisitAll(func(fl *pflag.Flag) {
 			if fl.Name == "read" {
 				return // it has no effect
 			}

@@ -21,6 +21,8 @@ func TestTheProxyRefusesWrongFlags(t *testing.T) {
 		"give the addresses of the group": {"--listen", socket},
 		"--members: ":                     {"--listen", socket, "--members", "nowhere"},
 		"from 1 to 65535":                 {"--listen", socket, "--members", "127.0.0.1:99999"},
+		"an octal number":                 {"--listen", socket, "--members", socket + "2", "--unixsocketperm", "rw"},
+		"give --listen unix:":             {"--listen", "127.0.0.1:0", "--members", socket, "--unixsocketperm", "660"},
 		"unknown flag":                    {"--none"},
 		"an address of its own":           {"--listen", socket, "--members", socket},
 		"must be above 0":                 {"--listen", socket, "--members", socket + "2", "--max-wait", "0"},
@@ -46,7 +48,7 @@ func TestTheProxyServesUntilItIsStopped(t *testing.T) {
 		var log inproc.Log
 		status := make(chan int)
 		go func() {
-			status <- run(ctx, []string{"proxy", "--members", g.Addrs[0], "--listen", address, "--http", web}, noEnv, nil, io.Discard, &log)
+			status <- run(ctx, []string{"proxy", "--members", g.Addrs[0], "--listen", address, "--http", web}, noEnv, new(hangups).listen, io.Discard, &log)
 		}()
 		ask := func(address, request string) string {
 			conn, err := respconn.Dial(ctx, address, time.Second, nil)

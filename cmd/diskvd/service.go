@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"diskv/cmd/diskvd/internal/logqueue"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/vfs"
 )
@@ -20,9 +21,11 @@ type logFile struct {
 	path     string
 	optional bool      // from the directive logfile, which may name a file of another user
 	fallback io.Writer // replaces such a file
+	onLoss   func(lines int)
 
-	mu   sync.Mutex
-	file *os.File
+	mu    sync.Mutex
+	file  *os.File
+	queue *logqueue.Queue // before the file, which may be a pipe such as /dev/stdout
 }
 
 // reopen opens the path. After an error the previous file stays in use.
@@ -53,9 +56,14 @@ func (l *logFile) close() { l.replace(nil) }
 
 func (l *logFile) replace(file *os.File) {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	_ = l.file.Close() // a nil file only returns an error
+	old, rest := l.file, l.queue
 	l.file = file
+	l.queue = logqueue.New(file, l.onLoss)
+	l.mu.Unlock()
+	if old != nil {
+		rest.Flush()
+		_ = old.Close()
+	}
 }
 
 func (l *logFile) Write(line []byte) (int, error) {
@@ -64,7 +72,10 @@ func (l *logFile) Write(line []byte) (int, error) {
 	if l.fallback != nil {
 		return l.fallback.Write(line)
 	}
-	return l.file.Write(line)
+	if l.file == nil {
+		return 0, os.ErrClosed
+	}
+	return l.queue.Write(line)
 }
 
 // hangupSource calls f after each SIGHUP, until stop returns. Tests in virtual time have their own,
@@ -104,7 +115,7 @@ func reload(logger *slog.Logger, log *logFile, files certs.Files) {
 	}
 }
 
-// notifyStarted tells systemd, if it started the process, that the member has loaded its
+// notifyStarted tells systemd, if it started the process, that it has loaded its
 // data and listens. See sd_notify(3).
 func notifyStarted(env func(string) (string, bool)) error {
 	socket, _ := env("NOTIFY_SOCKET")

@@ -142,7 +142,7 @@ func (srv *Server) openPool() (err error) {
 	most := sizing.Clients(host.OpenFiles(), int64(o.MaxClients))
 	srv.settings.MaxClients.Store(most)
 	if most < int64(o.MaxClients) {
-		srv.node.Logger().Warn("the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n", "clients", most, "max clients", o.MaxClients)
+		srv.node.Logger().Warn(sizing.FewFiles, "clients", most, "max clients", o.MaxClients)
 	}
 	least := srv.limits.At(release.First).Reader()
 	env := conn.Env{

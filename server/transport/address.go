@@ -3,6 +3,7 @@ package transport
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -18,6 +19,9 @@ func ParseAddress(address string) (network, rest string, err error) {
 			return "", "", fmt.Errorf("address %q has no path; write unix:/path", address)
 		}
 		return "unix", path, nil
+	}
+	if address == "" {
+		return "", "", errors.New(`address "" is neither host:port nor unix:/path: in a list, remove the stray comma`)
 	}
 	_, port, err := net.SplitHostPort(address)
 	if err != nil || port == "" {

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/internal/anysort"
+	"diskv/internal/sys/input"
 )
 
 // UsageError is an error in the command line.
@@ -59,7 +60,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 		}
 	}
 	anysort.Values(names)
-	return Usage("unknown command %q for %s: must be one of %s", args[0], cmd.CommandPath(), strings.Join(names, ", "))
+	return Usage("unknown command %q for %s: must be one of %s", input.WithoutLogin(args[0]), cmd.CommandPath(), strings.Join(names, ", "))
 }
 
 // Arguments checks the number of arguments. A negative maximum means no limit.
@@ -105,7 +106,10 @@ func Table(w io.Writer, head []string, rows [][]string) error {
 // flagError converts an error of the flag parser to a UsageError.
 func flagError(_ *cobra.Command, err error) error {
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return Usage("--%s %q: %w", e.GetFlag().Name, e.GetValue(), e.Unwrap())
+		return Usage("--%s %q: %w", e.GetFlag().Name, input.WithoutLogin(e.GetValue()), e.Unwrap())
+	}
+	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && len(e.GetSpecifiedShortnames()) > 1 { // as in -aPASSWORD
+		return Usage("unknown shorthand flag: -%s", e.GetSpecifiedName())
 	}
 	return UsageError{Err: err}
 }

@@ -43,7 +43,7 @@ func Variables(flags *pflag.FlagSet, env func(string) (string, bool)) (refused [
 			return
 		}
 		if wrong := f.Value.Set(v); wrong != nil {
-			refused = append(refused, RefusedVariable{f, Usage("environment variable %s: invalid value %q: %w", variable(f.Name), v, wrong)})
+			refused = append(refused, RefusedVariable{f, Usage("environment variable %s: invalid value %q: %w", variable(f.Name), input.WithoutLogin(v), wrong)})
 		}
 		f.Changed = true
 	})
@@ -55,7 +55,7 @@ func Variables(flags *pflag.FlagSet, env func(string) (string, bool)) (refused [
 var (
 	ServerSettings = slices.Concat(settingdef.Flags(), strings.Fields(`cluster-secret password read
 		groups http-port port replicas
-		allow-remote close-on-gap max-buffers max-wait members shutdown-timeout tls`))  // secrets and a hidden flag; of diskvd dev; of diskvd proxy
+		allow-remote close-on-gap max-buffers max-wait members shutdown-timeout tls unixsocketperm`))  // secrets and a hidden flag; of diskvd dev; of diskvd proxy
 	ToolSettings = strings.Fields(`addr json password password-file timeout tls tls-ca-file tls-cert-file tls-key-file user`)
 )
 

@@ -150,7 +150,7 @@ func (p *Program) readArguments(cmd *cobra.Command, args []string) error {
 			var err error
 			args[i], err = read(p, name, typed)
 			if err != nil {
-				return Usage("%s %q: %w", name, typed, err)
+				return Usage("%s %q: %w", name, input.WithoutLogin(typed), err)
 			}
 		}
 	}

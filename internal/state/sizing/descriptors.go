@@ -10,11 +10,23 @@ const (
 	ownFiles = 256
 	// ownValueFiles is the part of them for value files.
 	ownValueFiles = 64
+	// ProxyVisitors is the number of HTTP connections of a proxy.
+	ProxyVisitors = 32
+	// proxyFiles is the number of files that a proxy may open beside those for its clients.
+	proxyFiles = ProxyVisitors + 64
 )
+
+// FewFiles is the warning of a member or a proxy that has lowered its limit of clients.
+const FewFiles = "the limit of open files allows fewer clients than --max-clients: raise it with ulimit -n"
 
 // Clients returns want, or less if a process with this limit of open files cannot serve so many.
 func Clients(files, want int64) int64 {
 	return min(want, max(files-ownFiles-Crowd, files/4))
+}
+
+// ProxyClients is [Clients] for a proxy, where each client needs a second file for its connection to a member.
+func ProxyClients(files, want int64) int64 {
+	return min(want, max((files-proxyFiles)/2, files/4, 1))
 }
 
 // ValueFiles returns the number of value files that stay open beside so many clients. It takes half of the descriptors that those leave,

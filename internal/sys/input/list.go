@@ -2,6 +2,7 @@ package input
 
 import (
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -21,6 +22,9 @@ func Addresses(s string) (string, error) {
 			all = append(all, Clean(address))
 		}
 	}
+	if slices.ContainsFunc(all, hasLogin) {
+		return "", errors.New("must have only addresses, as host:port or unix:/path, without a scheme, user, password or option")
+	}
 	stray := func(a string) bool {
 		return !strings.HasPrefix(a, "unix:") && strings.ContainsAny(a, `#$/"'“”‘’`)
 	}
@@ -28,4 +32,30 @@ func Addresses(s string) (string, error) {
 		return "", errors.New("must have only addresses, as host:port or unix:/path, without a scheme, comment, variable or stray quote")
 	}
 	return strings.Join(all, ","), nil
+}
+
+// hasLogin reports whether an address is a URL or a connection string with a login. The path of a socket may have any sign.
+func hasLogin(address string) bool {
+	if strings.HasPrefix(address, "unix:") && !strings.HasPrefix(address, "unix://") {
+		return passwordOption.MatchString(address)
+	}
+	return strings.ContainsAny(address, "@=")
+}
+
+var (
+	// login reaches to the last @, because people do not escape their passwords.
+	login          = regexp.MustCompile(`(?s)^(\W*[\w+]+://)?.*@`)
+	passwordOption = regexp.MustCompile(`(?is)(password|pass|pwd|auth)=.*`)
+)
+
+// WithoutLogin returns a refused value for a message. It hides the login of a URL, and the password of a connection string.
+func WithoutLogin(value string) string {
+	option := passwordOption.FindStringSubmatchIndex(value)
+	if option == nil {
+		return login.ReplaceAllString(value, "${1}xxxxx@")
+	}
+	if strings.Contains(value[option[0]:], "@") { // either password may contain the sign of the other
+		return "xxxxx"
+	}
+	return WithoutLogin(value[:option[0]]) + value[option[2]:option[3]] + "=xxxxx"
 }

@@ -13,6 +13,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
-	"diskv/internal/sys/respconn"
+	"diskv/internal/sys/names"
 	"diskv/kv"
 )
 
@@ -62,6 +63,7 @@ type Server struct {
 
 	mu       sync.Mutex
 	core     *proxy.Proxy
+	clock    clock
 	clients  int
 	draining bool
 	aborted  bool
@@ -134,11 +136,11 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 }
 
-// lock gives the caller the core, at the present time. That time includes a suspension of the machine, during which sessions age.
+// lock gives the caller the core, at the present time.
 func (s *Server) lock() {
 	s.mu.Lock()
 	now := time.Now()
-	s.core.Advance(max(now.Sub(s.start), time.Duration(now.UnixNano()-s.start.UnixNano())))
+	s.core.Advance(s.clock.read(now.Sub(s.start), time.Duration(now.UnixNano()-s.start.UnixNano())))
 }
 
 // unlock carries out the wishes of all changed connections, and gives up the core.
@@ -296,7 +298,11 @@ func (s *Server) admit(socket net.Conn) *client {
 
 // dial connects to a member. socket is below TLS, if there is any. Closing it never blocks.
 func (s *Server) dial(ctx context.Context, address string) (conn, socket net.Conn, err error) {
-	socket, err = respconn.Dial(ctx, address, dialTimeout, nil)
+	network, target := "tcp", address
+	if path, isLocal := strings.CutPrefix(address, "unix:"); isLocal {
+		network, target = "unix", path
+	}
+	socket, err = names.Shared().Dial(ctx, &net.Dialer{Timeout: dialTimeout}, network, target)
 	if err != nil || s.opts.TLS == nil {
 		return socket, socket, err
 	}
