@@ -1,5 +1,5 @@
 # An application with diskvd proxy as its sidecar, for the Helm release diskv. It needs Kubernetes 1.29 or later.
-# Copy the entry of initContainers into your own pods, and replace REGISTRY and VERSION.
+# Copy initContainers, volumes and the grace period into your own pods, and replace REGISTRY and VERSION.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -11,6 +11,8 @@ spec:
     metadata:
       labels: {app: app}
     spec:
+      # The proxy stops after the application, and needs up to 11 s of this time. The application keeps the usual 30 s.
+      terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532 # leave it out on OpenShift
@@ -21,10 +23,19 @@ spec:
           restartPolicy: Always
           image: REGISTRY/diskv:VERSION
           command: [diskvd, proxy]
+          env:
+            - name: NAMESPACE # of the members
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
           args:
-            - --members=diskv-0.diskv-members:7379,diskv-1.diskv-members:7379,diskv-2.diskv-members:7379
+            # The certificate of the members has only their full names. They end with the value clusterDomain of the chart.
+            - --members=diskv-0.diskv-members.$(NAMESPACE).svc.cluster.local:7379,diskv-1.diskv-members.$(NAMESPACE).svc.cluster.local:7379,diskv-2.diskv-members.$(NAMESPACE).svc.cluster.local:7379
             - --listen=127.0.0.1:6379
             - --http=:8379
+            # For a group with TLS:
+            # - --tls-ca-file=/etc/diskv/tls/ca.crt
+          volumeMounts:
+            - {name: diskv-ca, mountPath: /etc/diskv/tls, readOnly: true}
           ports:
             - {name: diskv-metrics, containerPort: 8379}
           # A readinessProbe on /readyz would take the whole pod out of its Service while the group is down.
@@ -54,3 +65,9 @@ spec:
           securityContext:
             allowPrivilegeEscalation: false
             capabilities: {drop: [ALL]}
+      volumes:
+        - name: diskv-ca
+          secret:
+            secretName: diskv-tls
+            optional: true
+            items: [{key: ca.crt, path: ca.crt}] # the members' private key stays out of the pod
