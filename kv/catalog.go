@@ -28,14 +28,18 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 	case r.Named.Name == "ft.cursor": // a repetition would skip a page
 	case !command.Runs(s), s.Name == revokeName:
 	case s.Flags&Blocking != 0:
-		return blockingTraits(r)
+		return blockingTraits(r, args)
 	case s.IsWrite():
 		t.Write, t.Script = true, s.RunsScript()
 	default:
-		t.Read = ridingCommands[s] && s.Flags&command.QueryOnly == 0 && len(args) <= maxRiderArgs && visitKeys(s, args, func([]byte) {})
-		t.Query = !t.Read
+		return readTraits(s, args)
 	}
 	return t
+}
+
+func readTraits(s *Spec, args [][]byte) relay.Traits {
+	mayBeLogged := ridingCommands[s] && s.Flags&command.QueryOnly == 0 && len(args) <= maxRiderArgs && visitKeys(s, args, func([]byte) {})
+	return relay.Traits{Read: mayBeLogged, Query: !mayBeLogged}
 }
 
 // Footprint implements [relay.Catalog].
@@ -58,10 +62,14 @@ func ofMember(word []byte) bool {
 	return strings.HasPrefix(name, "diskv.") || slices.Contains(serverCommands, name) || slices.Contains(moreServerCommands, name)
 }
 
-func blockingTraits(r Resolved) relay.Traits {
+func blockingTraits(r Resolved, args [][]byte) relay.Traits {
 	t := relay.Traits{Write: r.Spec.IsWrite(), Query: !r.Spec.IsWrite()}
-	if p, refusal := r.Prepare(0, new(Scratch)); refusal == nil && p.Blocks() {
+	switch p, refusal := r.Prepare(0, new(Scratch)); {
+	case refusal != nil:
+	case p.Blocks():
 		t.Blocks, t.Timeout = true, p.Wait().Timeout
+	case !t.Write: // XREAD without BLOCK
+		return readTraits(r.Spec, args)
 	}
 	return t
 }

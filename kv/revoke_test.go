@@ -288,8 +288,8 @@ func TestAReceiptReturnsOnlyItsOwnPop(t *testing.T) {
 func TestTheCatalogTellsWhatMayBeRepeated(t *testing.T) {
 	for line, want := range map[string]relay.Traits{
 		"SET k v": {Write: true}, "set k": {Write: true}, "EVAL x 0": {Write: true, Script: true}, "GETEX k": {Write: true}, "SCRIPT FLUSH": {Write: true},
-		"GET k": {Read: true}, "MGET a b": {Read: true}, "XINFO STREAM s": {Read: true},
-		"DBSIZE": {Query: true}, "KEYS *": {Query: true}, "EVAL_RO x 1 k": {Query: true}, "FT.SEARCH i *": {Query: true}, "XREAD STREAMS s 0": {Query: true},
+		"GET k": {Read: true}, "MGET a b": {Read: true}, "XINFO STREAM s": {Read: true}, "XREAD STREAMS s 0": {Read: true},
+		"DBSIZE": {Query: true}, "KEYS *": {Query: true}, "EVAL_RO x 1 k": {Query: true}, "FT.SEARCH i *": {Query: true},
 		"BRPOP q 1.5":               {Write: true, Blocks: true, Timeout: 1500},
 		"XREAD BLOCK 0 STREAMS s $": {Query: true, Blocks: true},
 		"BRPOP q soon":              {Write: true},

@@ -82,6 +82,7 @@ func fullPipe(t *testing.T) *os.File {
 
 var frameTests = map[string]func(*testing.T, launcher){
 	"closed stderr": func(t *testing.T, launch launcher) {
+		t.Helper()
 		r, w, err := os.Pipe()
 		require.NoError(t, err)
 		defer w.Close()
@@ -90,14 +91,17 @@ var frameTests = map[string]func(*testing.T, launcher){
 		requireLife(t, cmd, address)
 	},
 	"blocked stderr": func(t *testing.T, launch launcher) {
+		t.Helper()
 		cmd, address := launch(":", fullPipe(t))
 		requireLife(t, cmd, address)
 	},
 	"blocked log file": func(t *testing.T, launch launcher) {
+		t.Helper()
 		cmd, address := launch(":", fullPipe(t), "--log-file", "/dev/stderr")
 		requireLife(t, cmd, address)
 	},
 	"rotated log": func(t *testing.T, launch launcher) {
+		t.Helper()
 		log := filepath.Join(t.TempDir(), "log")
 		cmd, _ := launch(":", nil, "--log-file", log, "--log", "json")
 		require.NoError(t, os.Rename(log, log+".1"))
@@ -105,6 +109,7 @@ var frameTests = map[string]func(*testing.T, launcher){
 		awaitLogged(t, log, `"msg":"reloaded"`)
 	},
 	"few files": func(t *testing.T, launch launcher) {
+		t.Helper()
 		log := filepath.Join(t.TempDir(), "log")
 		_, address := launch("ulimit -n 400", nil, "--log-file", log)
 		awaitLogged(t, log, "allows fewer clients")

@@ -29,3 +29,6 @@ const BoundedLoggedReads = Seventh
 
 // ResumedSubscribers lets the members name their messages to each other, and keep them for the subscribers of proxies.
 const ResumedSubscribers = Seventh
+
+// VitalSelects adds the prefix DISKV.VITAL, with which a proxy sends a SELECT between two writes of one round.
+const VitalSelects = Seventh

@@ -16,5 +16,6 @@
 // in words.go, or a value of its type in kinds.go. If it opens no key, name it in exceptions.go.
 //
 // TestEveryCommandMeetsEveryState in package server runs a sample, and make test-commands runs all cases.
+// TestAClientCannotTellTheProxyFromAMember sends the same table through a proxy (proxy.go).
 // make bench-commands measures the plain calls beside Valkey (costs.go).
 package everycommand

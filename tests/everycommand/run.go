@@ -261,7 +261,7 @@ func (r *Rig) build(at *side, s *scene) {
 		}
 	}
 	at.clients[atLeader].mustAll(calls...)
-	if at == r.subject {
+	if at == r.subject && r.group != nil {
 		r.group.AwaitEven()
 	}
 }

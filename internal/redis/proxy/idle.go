@@ -21,7 +21,7 @@ func (s *shared) linkIdle() {
 	}
 	for _, c := range s.conns {
 		if free <= 0 {
-			return
+			break
 		}
 		if c.link.phase == absent && !c.closing && !c.wantsLink() && s.now >= c.link.retryAt {
 			free--
@@ -29,4 +29,5 @@ func (s *shared) linkIdle() {
 			c.step()
 		}
 	}
+	s.homing.allowed = free
 }

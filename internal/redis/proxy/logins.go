@@ -25,9 +25,11 @@ const (
 
 // credential is a login that has succeeded.
 type credential struct {
-	args    [][]byte // an AUTH command
-	user    string   // empty: the default user
-	retryAt time.Duration
+	args    [][]byte      // an AUTH command
+	user    string        // empty: the default user
+	retryAt time.Duration // 0: no member has refused it
+
+	provedUntil, proveAt time.Duration // the end of its last proof, and the time for the next one (homing.go)
 }
 
 // logins has the latest different logins that no member has refused since, the oldest first.
@@ -77,7 +79,7 @@ type Question struct {
 	roster     string
 }
 
-// TakeQuestion returns a question if the members have changed. [Members.Learn] takes its answer.
+// TakeQuestion returns a question if the members have changed, or a login needs a proof. [Members.Learn] takes its answer.
 func (p *Proxy) TakeQuestion() (q Question, due bool) {
 	m := &p.members
 	if !m.Ready() {
@@ -85,7 +87,7 @@ func (p *Proxy) TakeQuestion() (q Question, due bool) {
 	}
 	who := m.accepting()
 	if m.learned && who.roster == m.roster || m.now < m.askAt && who.address+who.roster == m.asked {
-		return q, false
+		return p.takeProof()
 	}
 	q = Question{Address: who.address, roster: who.roster}
 	m.asked = who.address + who.roster

@@ -440,7 +440,12 @@ func TestTheChoiceOfAMember(t *testing.T) {
 		{"yes", "yes", "yes", time.Second, "a"},
 		{"silent", "no", "no", time.Minute, "a"},
 		{"silent", "no", "yes", 2 * proxy.ProbeInterval, "c"},
-		{"yes", "yes", "yes", time.Minute, "c"},
+		{"yes", "yes", "yes", 20 * time.Second, "c"},
+		{"dead", "silent", "yes", 2 * time.Second, "c"},
+		{"yes", "yes", "yes", 29 * time.Second, "c"},
+		{"no", "yes", "yes", 2 * time.Second, "b"}, // it has been ready for half a minute
+		{"silent", "dead", "yes", time.Second, "c"},
+		{"yes", "yes", "yes", time.Second, "c"},
 		{"yes", "yes", "no", proxy.ProbeInterval, "c"},
 		{"yes", "yes", "no", proxy.ProbeInterval, "a"},
 		{"silent", "yes", "yes", 2 * proxy.ProbeInterval, "a"},

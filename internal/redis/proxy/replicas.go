@@ -19,13 +19,14 @@ func (s *shared) deadlineAfter(ms int64) time.Duration {
 	return s.now + time.Duration(ms)*time.Millisecond
 }
 
-// startTimeout notes the deadline of the first command, if that is a WAIT or WAITAOF which is under way for the first time.
+// startTimeout notes the beginning of the first command, if that is a WAIT or WAITAOF which is under way. The first time sets its deadline.
 func (c *Conn) startTimeout() {
-	if c.sent == 0 || !c.queue[0].awaitsReplicas() || c.queue[0].deadline != 0 {
+	if c.sent == 0 || !c.queue[0].awaitsReplicas() {
 		return
 	}
 	cmd := c.queue[0]
-	if ms, ok := resp.ParseInt(cmd.args[len(cmd.args)-1]); ok {
+	cmd.begunAt = c.now
+	if ms, ok := resp.ParseInt(cmd.args[len(cmd.args)-1]); ok && cmd.deadline == 0 {
 		cmd.deadline = c.deadlineAfter(ms)
 	}
 }

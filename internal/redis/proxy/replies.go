@@ -123,6 +123,13 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
 		c.breakLink(errorText(reply))
 		c.trouble.lacksSpace = lacksSpace
+		c.readsLong = c.readsLong || isLong
+		return
+	case cmd.proven && isError(reply):
+		c.breakLink(errorText(reply))
+		return
+	case c.inputEnded && cmd.fallsShort(reply): // the later commands may rely on it
+		c.close()
 		return
 	case cmd.committed && isError(reply):
 		c.giveUp("ERR", "the member refuses to repeat the reply of the transaction: "+errorText(reply))
@@ -139,8 +146,8 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 		c.evict(blockedPipeline)
 		return
 	}
-	refusesMulti := cmd.verb == multi && isError(reply) && !c.state.tx.open
-	if refusesMulti && c.link.relays {
+	endsRelay := isError(reply) && (cmd.vital || cmd.verb == multi && !c.state.tx.open)
+	if endsRelay && c.link.relays {
 		c.withdrawRest(refusesLogin(reply))
 	}
 	if relay.Code(reply) == "NOAUTH" {
@@ -148,7 +155,7 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	}
 	c.link.failures = 0
 	c.answer(c.replyFor(cmd, reply))
-	if (interrupts || refusesMulti) && c.link.relays { // the member executes nothing more
+	if (interrupts || endsRelay) && c.link.relays { // the member executes nothing more
 		c.breakLink(errorText(reply))
 	}
 }
@@ -196,11 +203,12 @@ func refusesSession(reply []byte) bool {
 func (c *Conn) answerKnown() {
 	for !c.closing && !c.pinned && len(c.queue) > 0 {
 		c.refuseUnread()
+		c.answerProvenSelect()
 		cmd := c.queue[0]
 		switch {
 		case cmd.answer == nil:
 			return
-		case cmd.wait != nil && c.inputEnded:
+		case cmd.wait != nil && c.abandonsWait(cmd):
 			c.close()
 		case c.mayHaveLeft(cmd):
 			c.evict(blockedPipeline)

@@ -76,6 +76,7 @@ func (c *Conn) settle() {
 	overtaken := false
 	for i, cmd := range slices.Backward(c.queue) {
 		overtaken = overtaken || cmd.outcome == executed && cmd.write
+		cmd.proven = cmd.proven || overtaken && cmd.vital
 		switch {
 		case !overtaken || c.closing:
 			c.release(cmd)

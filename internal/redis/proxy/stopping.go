@@ -32,13 +32,18 @@ func (c *command) isBlockingPop() bool {
 	return c.traits.Blocks && slices.ContainsFunc(refundedWaits, func(name string) bool { return isNamed(c.args, name) })
 }
 
+// hasJob reports whether the command is a blocking pop, and a reply has its elements.
+func (c *command) hasJob(reply []byte) bool {
+	return c.isBlockingPop() && resp.Kind(reply[0]) == resp.KindArray && !isNull(reply)
+}
+
 // recordTime is the time for which a stopping proxy keeps idle connections after it has delivered a job. Celery records each task
 // through another connection, and drops the task if that fails.
 const recordTime = 500 * time.Millisecond
 
 // noteJob begins that time if a reply has a job.
 func (s *shared) noteJob(cmd *command, reply []byte) {
-	if cmd.isBlockingPop() && resp.Kind(reply[0]) == resp.KindArray && !isNull(reply) {
+	if cmd.hasJob(reply) {
 		s.recordUntil = s.now + recordTime
 	}
 }

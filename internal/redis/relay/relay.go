@@ -4,8 +4,8 @@
 // DISKV.RELAY. It then differs from the connection of any other client in these ways:
 //
 //  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting.
-//  2. The member executes nothing behind a reply that [Interrupts], or behind a refused MULTI. It closes the connection,
-//     except after [LongRead].
+//  2. The member executes nothing behind a reply that [Interrupts], a refused MULTI, or a refused command that is
+//     [Prefix.Vital]. It closes the connection, except after [LongRead].
 //  3. The member remembers that it has closed the connection on purpose, and then refuses its token with [CodeDismissed].
 //
 // A relay has the rights of its login, and no others. docs/dev/protocol.md has the argument for exactly once.
@@ -52,6 +52,7 @@ const (
 	resumeWord    = "DISKV.RESUME"
 	followWord    = "DISKV.FOLLOW"
 	awaitedWord   = "DISKV.AWAITED"
+	vitalWord     = "DISKV.VITAL"
 )
 
 // The largest size of a [Prefix]. A member allows it beyond its limits for a command.
@@ -65,11 +66,13 @@ const maxTicket = 1 << 62
 
 // Prefix precedes the name of a command:
 //
-//	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
+//	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED|DISKV.VITAL] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
 	// Resumes ends the refusals after [LongRead]. From level 0.7 the first write of a relay has it too. That tells the member that the
 	// proxy understands this refusal, and acknowledges the replies to reads. One of release 0.6 does neither.
 	Resumes bool
+	// Vital marks a SELECT on which later writes rely. It needs level 0.7, and excludes a wait and an operation.
+	Vital bool
 
 	// Follows makes a member of release 0.7 send marks and positions from this subscription on (package resume). It first replays
 	// the messages behind Cursor, for all subscriptions of the relay.
@@ -110,6 +113,9 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 	} else if p.Awaited {
 		words++
 	}
+	if p.Vital {
+		words++
+	}
 	dst = resp.AppendArray(dst, words)
 	if p.Resumes {
 		dst = resp.AppendBulkString(dst, resumeWord)
@@ -118,6 +124,9 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 		dst = resp.AppendBulk(resp.AppendBulkString(dst, followWord), p.Cursor)
 	} else if p.Awaited {
 		dst = resp.AppendBulkString(dst, awaitedWord)
+	}
+	if p.Vital {
+		dst = resp.AppendBulkString(dst, vitalWord)
 	}
 	if p.Millis != 0 {
 		dst = resp.AppendBulkString(dst, waitWord)
@@ -155,6 +164,10 @@ func Cut(args [][]byte) (p Prefix, rest [][]byte) {
 	} else if len(args) > 1 && string(args[0]) == awaitedWord {
 		p.Awaited = true
 		args = args[1:]
+	}
+	if len(args) > 1 && string(args[0]) == vitalWord {
+		p.Vital = true
+		return p, args[1:]
 	}
 	if len(args) > 3 && string(args[0]) == waitWord {
 		millis, _ := resp.ParseInt(args[1])

@@ -23,6 +23,7 @@ func TestAPrefixHasItsWords(t *testing.T) {
 		"BRPOP jobs 0":                                {},
 		"DISKV.OP s 7 BRPOP jobs 0":                   {Session: []byte("s"), Seq: 7},
 		"DISKV.RESUME BRPOP jobs 0":                   {Resumes: true},
+		"DISKV.RESUME DISKV.VITAL BRPOP jobs 0":       {Resumes: true, Vital: true},
 		"DISKV.OP.FRESH s 7 BRPOP jobs 0":             {Session: []byte("s"), Seq: 7, Fresh: true},
 		"DISKV.WAIT 500 0 BRPOP jobs 0":               {Millis: 500},
 		"DISKV.WAIT 500 42 DISKV.OP s 7 BRPOP jobs 0": {Millis: 500, Ticket: 42, Session: []byte("s"), Seq: 7},
@@ -46,6 +47,7 @@ func TestAMalformedPrefixStays(t *testing.T) {
 func FuzzCut(f *testing.F) {
 	f.Add([]byte("DISKV.WAIT 5 1 DISKV.OP s 7 GET k"))
 	f.Add([]byte("DISKV.RESUME GET k"))
+	f.Add([]byte("DISKV.VITAL SELECT 1"))
 	f.Fuzz(func(t *testing.T, line []byte) {
 		args := bytes.Split(line, []byte(" "))
 		_, rest := relay.Cut(args)

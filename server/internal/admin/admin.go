@@ -50,6 +50,8 @@ type Conn interface {
 	LocalAddr() net.Addr
 	// FromMember reports whether the other end has proved the cluster secret.
 	FromMember() bool
+	// FromProxy reports whether the connection is a relay.
+	FromProxy() bool
 	Backup() *Backup
 	// StopMember stops the member, and ends the connection without a reply.
 	StopMember()

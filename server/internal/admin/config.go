@@ -53,6 +53,9 @@ func (s *Service) configGet(c Conn, args [][]byte) {
 		if !told {
 			value = found[name].get(s)
 		}
+		if found[name].name == "cluster-enabled" {
+			value = yesNo(s.Cluster.For(c.FromProxy()).Clustered())
+		}
 		out = resp.AppendStrings(out, name, value)
 	}
 	c.Reply(out)

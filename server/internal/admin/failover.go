@@ -75,7 +75,7 @@ func (s *Service) failover(c Conn, args [][]byte) {
 	})
 	switch {
 	case refusal != "":
-	case !v.Leading && !s.Cluster.Standalone():
+	case !v.Leading && !s.Cluster.For(c.FromProxy()).Standalone():
 		refusal = "ERR FAILOVER is not valid when server is a replica."
 	case followers == 0:
 		refusal = "ERR FAILOVER requires connected replicas."

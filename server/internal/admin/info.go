@@ -32,29 +32,35 @@ var infoCommands = []Command{
 		Summary: "Describes the server in numbers."}, Run: (*Service).info},
 }
 
+// report writes INFO for one client.
+type report struct {
+	*Service
+	appearance *cluster.Member
+}
+
 // infoSections are the sections of INFO, in order.
 var infoSections = []struct {
 	name  string
-	write func(s *Service, w *strings.Builder, st node.Status)
+	write func(s report, w *strings.Builder, st node.Status)
 }{
-	{"Server", (*Service).infoServer},
-	{"TLS", (*Service).infoTLS},
-	{"Clients", (*Service).infoClients},
-	{"Memory", (*Service).infoMemory},
-	{"Persistence", (*Service).infoPersistence},
-	{"Stats", (*Service).infoStats},
-	{"Replication", (*Service).infoReplication},
-	{"CPU", (*Service).infoCPU},
-	{"Modules", (*Service).infoModules},
-	{"Search", (*Service).infoSearch},
-	{"Commandstats", (*Service).infoCommandStats},
-	{"Errorstats", (*Service).infoErrorStats},
-	{"Latencystats", (*Service).infoLatencyStats},
-	{"Cluster", (*Service).infoCluster},
-	{"Scripting Engines", (*Service).infoEngines},
-	{"Keyspace", (*Service).infoKeyspace},
-	{"Diskv", (*Service).infoDiskv},
-	{"Speed", (*Service).infoSpeed},
+	{"Server", report.infoServer},
+	{"TLS", report.infoTLS},
+	{"Clients", report.infoClients},
+	{"Memory", report.infoMemory},
+	{"Persistence", report.infoPersistence},
+	{"Stats", report.infoStats},
+	{"Replication", report.infoReplication},
+	{"CPU", report.infoCPU},
+	{"Modules", report.infoModules},
+	{"Search", report.infoSearch},
+	{"Commandstats", report.infoCommandStats},
+	{"Errorstats", report.infoErrorStats},
+	{"Latencystats", report.infoLatencyStats},
+	{"Cluster", report.infoCluster},
+	{"Scripting Engines", report.infoEngines},
+	{"Keyspace", report.infoKeyspace},
+	{"Diskv", report.infoDiskv},
+	{"Speed", report.infoSpeed},
 }
 
 // info implements INFO [section ...].
@@ -83,6 +89,7 @@ func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	r := report{s, s.Cluster.For(c != nil && c.FromProxy())}
 	var w strings.Builder
 	if len(sections) == 0 {
 		w.Grow(usualInfoBytes)
@@ -95,7 +102,7 @@ func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 			w.WriteString("\r\n")
 		}
 		w.WriteString("# " + section.name + "\r\n")
-		section.write(s, &w, st)
+		section.write(r, &w, st)
 		if section.name == "Diskv" {
 			infoDeletions(&w, &st, c)
 		}
@@ -151,14 +158,14 @@ func field(w *strings.Builder, name string, value any) {
 	w.WriteString("\r\n")
 }
 
-func (s *Service) infoServer(w *strings.Builder, _ node.Status) {
+func (s report) infoServer(w *strings.Builder, _ node.Status) {
 	field(w, "redis_version", s.Router.View().RedisVersion)
 	field(w, "server_name", "diskv")
 	field(w, "redis_git_sha1", "00000000")
 	field(w, "redis_git_dirty", 0)
 	field(w, "redis_build_id", release.Version)
-	field(w, "redis_mode", s.Cluster.Mode())
-	field(w, "server_mode", s.Cluster.Mode())
+	field(w, "redis_mode", s.appearance.Mode())
+	field(w, "server_mode", s.appearance.Mode())
 	field(w, "diskv_version", release.Version)
 	field(w, "os", runtime.GOOS+" "+runtime.GOARCH)
 	field(w, "arch_bits", strconv.IntSize)
@@ -251,11 +258,11 @@ func lacking(w *strings.Builder, names string) {
 	}
 }
 
-func (s *Service) infoClients(w *strings.Builder, _ node.Status) {
+func (s report) infoClients(w *strings.Builder, _ node.Status) {
 	clients := s.Host.Clients()
 	field(w, "connected_clients", max(s.Metrics.Clients.Load()-int64(clients.Links), 0))
 	peers := 0
-	if !s.Cluster.Standalone() {
+	if !s.appearance.Standalone() {
 		peers = s.connectedPeers()
 	}
 	field(w, "cluster_connections", peers)
@@ -413,8 +420,8 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	infoArchive(w, st)
 }
 
-func (s *Service) infoCluster(w *strings.Builder, _ node.Status) {
-	field(w, "cluster_enabled", boolInt(s.Cluster.Clustered()))
+func (s report) infoCluster(w *strings.Builder, _ node.Status) {
+	field(w, "cluster_enabled", boolInt(s.appearance.Clustered()))
 }
 
 // logTimeNow returns the present in ns of log time, which itself stands still in an idle group.

@@ -14,7 +14,7 @@ import (
 // secondChannel has the fields about a stream that arrives beside a full copy. No member asks for that.
 const secondChannel = "replicas_repl_buffer_size replicas_repl_buffer_peak"
 
-func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
+func (s report) infoReplication(w *strings.Builder, st node.Status) {
 	leading := st.HasLeader && int(st.Leader) == s.opts.Index
 	defer s.infoFeed(w, st)
 	defer infoMigration(w, &st)
@@ -23,7 +23,7 @@ func (s *Service) infoReplication(w *strings.Builder, st node.Status) {
 		field(w, "connected_slaves", 0)
 		return
 	}
-	if s.Cluster.Standalone() {
+	if s.appearance.Standalone() {
 		infoLoneMaster(w)
 		return
 	}

@@ -30,6 +30,12 @@ func (s *Service) role(c Conn, _ [][]byte) {
 		c.Reply(out)
 		return
 	}
+	if c.FromProxy() { // only a client of Sentinel needs the roles of the members
+		out := resp.AppendBulkString(resp.AppendArray(nil, 3), "master")
+		out = resp.AppendInt(out, int64(st.Commit))
+		c.Reply(resp.AppendArray(out, 0))
+		return
+	}
 	if st.Role == "leader" {
 		followers := connectedFollowers(&st)
 		out := resp.AppendArray(nil, 3)

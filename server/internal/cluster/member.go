@@ -25,11 +25,21 @@ type Member struct {
 	opts   *config.Options
 	node   *node.Node
 	router *route.Router
+	// relayed selects the appearance for the client of a proxy, which must see one server whatever the settings are.
+	relayed bool
 }
 
 // NewMember returns the appearance of the member with a node and its router.
 func NewMember(n *node.Node, router *route.Router) *Member {
 	return &Member{opts: n.Options(), node: n, router: router}
+}
+
+// For returns the appearance for a connection. relay means that it is that of a proxy.
+func (m *Member) For(relay bool) *Member {
+	if !relay {
+		return m
+	}
+	return &Member{opts: m.opts, node: m.node, router: m.router, relayed: true}
 }
 
 func (m *Member) self() paxos.ReplicaID { return paxos.ReplicaID(m.opts.Index) }
@@ -76,14 +86,14 @@ func (m *Member) ShardID() string { return m.nodeID(m.group(), 0xff) }
 // plain group is one server to them, unless its followers redirect.
 func (m *Member) Clustered() bool {
 	v := m.router.View()
-	return !v.Plain() || !v.Forwards && !v.Alone()
+	return !v.Plain() || !v.Forwards && !v.Alone() && !m.relayed
 }
 
 // Standalone reports whether the member answers probes as a standalone Redis does. Clients
 // deduce the topology from them, and must see one server. Pollers call it, so it must not
 // block.
 func (m *Member) Standalone() bool {
-	return !m.Clustered() && m.router.View().StandaloneReplies
+	return !m.Clustered() && (m.relayed || m.router.View().StandaloneReplies)
 }
 
 // HidesCluster reports whether CLUSTER is refused. The primary and the replicas behind a Sentinel are no

@@ -68,6 +68,7 @@ func (a adminConn) LocalAddr() net.Addr                           { return a.c.c
 func (a adminConn) May(words ...string) bool                      { return a.c.session.May(words...) }
 func (a adminConn) Confirm() string                               { return a.c.session.AwaitLogin() }
 func (a adminConn) FromMember() bool                              { return a.c.session.ProvedSecret() }
+func (a adminConn) FromProxy() bool                               { return a.c.session.Relay }
 func (a adminConn) Backup() *admin.Backup                         { return &a.c.session.Backup }
 func (a adminConn) Pursue(p kv.Purpose) string                    { return a.c.session.SetPurpose(p, nil) }
 func (a adminConn) Await(timeout time.Duration, done func() bool) { a.c.replies.Await(timeout, done) }

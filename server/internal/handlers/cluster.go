@@ -102,6 +102,9 @@ func clusterSubcommands() []subcommand {
 	return subs
 }
 
+// appearance returns the member as this client sees it.
+func (c *Client) appearance() *cluster.Member { return c.member.Cluster.For(c.session.Relay) }
+
 // askedTopology notes that a cluster client asks for the slot map, and returns that. diskv's own tools need no MOVED.
 func askedTopology(c *Client) *cluster.Topology {
 	if !c.session.Native && c.session.State.LibName != "diskvctl" {
@@ -118,7 +121,7 @@ func clusterShards(c *Client, _ [][]byte) { c.reply(askedTopology(c).AppendShard
 // the sign of a cluster, and then refuse databases and keys of several shards.
 func inCluster(run func(*Client, [][]byte)) func(*Client, [][]byte) {
 	return func(c *Client, args [][]byte) {
-		if !c.member.Cluster.Clustered() {
+		if !c.appearance().Clustered() {
 			c.fail(command.ErrNoCluster)
 			return
 		}

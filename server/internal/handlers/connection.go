@@ -63,7 +63,7 @@ func quit(c *Client, _ [][]byte) {
 }
 
 func selectDB(c *Client, args [][]byte) {
-	db, refusal := kv.ParseDatabase(args[1], c.member.Cluster.Databases(), c.member.Cluster.Clustered())
+	db, refusal := kv.ParseDatabase(args[1], c.member.Cluster.Databases(), c.appearance().Clustered())
 	if refusal != "" {
 		c.fail(refusal)
 		return
@@ -91,7 +91,7 @@ func hello(c *Client, args [][]byte) {
 		return
 	}
 	proto, role := int64(c.session.State.Protocol()), "replica"
-	if c.member.Router.View().Leading || c.member.Cluster.Standalone() {
+	if c.member.Router.View().Leading || c.appearance().Standalone() {
 		role = "master"
 	}
 	zone := c.member.Admin.Zone()
@@ -105,7 +105,7 @@ func hello(c *Client, args [][]byte) {
 	out = resp.AppendBulkString(out, "id")
 	out = resp.AppendInt(out, int64(c.session.ID))
 	out = resp.AppendBulkString(out, "mode")
-	out = resp.AppendBulkString(out, c.member.Cluster.Mode())
+	out = resp.AppendBulkString(out, c.appearance().Mode())
 	out = resp.AppendBulkString(out, "role")
 	out = resp.AppendBulkString(out, role)
 	out = resp.AppendBulkString(out, "modules")

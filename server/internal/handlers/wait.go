@@ -96,7 +96,7 @@ func awaitFollowers(c *Client, want int64, timeout time.Duration) (n int64, ok b
 
 // countsAway reports whether a follower answers WAIT, instead of refusing it as release 0.1 does.
 func countsAway(c *Client) bool {
-	return c.member.Cluster.Standalone() || c.session.Forwards() && c.member.Router.View().Level >= release.WaitAtFollowers
+	return c.appearance().Standalone() || c.session.Forwards() && c.member.Router.View().Level >= release.WaitAtFollowers
 }
 
 // followersWith counts the followers that durably hold everything up to a slot, as far

@@ -115,6 +115,7 @@ func (p *Pipeline) Do() {
 		cmd.Refusal = tooLongToWait(&cmd.Request)
 	}
 	p.handle(cmd, none)
+	p.endAfterVital()
 	if p.isLarge() {
 		p.executor.finishBatch()
 		p.executor.batch.endCall() // of a command that was refused
@@ -190,7 +191,9 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 	}
 	start := p.out.Len()
 	p.answer(cmd)
-	isTime := cmd.Handler == "time" && !command.IsError(p.out.Since(start))
+	failed := command.IsError(p.out.Since(start))
+	p.resolver.prefix.Vital = p.resolver.prefix.Vital && failed
+	isTime := cmd.Handler == "time" && !failed
 	if passes && cmd.Spec != command.Exec { // EXEC has joined the batch
 		p.executor.postpone(start, isTime)
 	} else if isTime {

@@ -34,7 +34,7 @@ func (c *client) queued(tx *session.Transaction, db uint8) iter.Seq[*command.Com
 // selectedAfter returns the selected database after a queued command that starts in db.
 func (c *client) selectedAfter(q *command.Command, db uint8) uint8 {
 	if q.Spec == command.Select {
-		if next, refusal := kv.ParseDatabase(q.Args[1], c.member.Cluster.Databases(), c.member.Cluster.Clustered()); refusal == "" {
+		if next, refusal := kv.ParseDatabase(q.Args[1], c.member.Cluster.Databases(), c.isClustered()); refusal == "" {
 			return next
 		}
 	}

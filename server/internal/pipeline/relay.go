@@ -47,6 +47,35 @@ func (r *resolver) number(req *command.Request, prefix *relay.Prefix) (refusal s
 	return ""
 }
 
+// isClustered reports whether the client takes the member for a node of a cluster. That of a proxy sees one server.
+func (c *client) isClustered() bool { return c.member.Cluster.Clustered() && !c.seesOneServer() }
+
+// hidesCluster reports whether CLUSTER is refused.
+func (c *client) hidesCluster() bool { return c.member.Cluster.HidesCluster() || c.seesOneServer() }
+
+func (c *client) seesOneServer() bool { return c.session.Relay && c.member.Router.View().Plain() }
+
+// endAfterVital ends a relay whose vital command has not succeeded: the proxy takes a later write for the proof that it has.
+func (p *Pipeline) endAfterVital() {
+	if p.resolver.prefix.Vital {
+		p.executor.finishBatch()
+		p.conn.Quit()
+	}
+}
+
+// isOfProxy reports whether a command is one that a proxy sends on its own, or a login with which it or a tool asks for the members.
+func (c *client) isOfProxy(cmd *command.Command) bool {
+	switch cmd.Named.Name {
+	case command.Routes.Name, "diskv.relay", "diskv.revoke":
+		return true
+	case "diskv.session":
+		return c.session.Relay
+	case "auth":
+		return c.session.Native
+	}
+	return false
+}
+
 // relayEnded reports whether a relay may execute nothing more.
 func (c *client) relayEnded() bool { return c.session.Relay && c.conn.Quitting() }
 

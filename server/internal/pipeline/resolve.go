@@ -46,7 +46,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	}
 	cmd.Resolved, cmd.Refusal = table.Resolve(args)
 	cmd.Handler = table.Handler(cmd.Spec)
-	if r.session.Tx.Open && cmd.Spec == command.Select && !r.member.Cluster.Clustered() {
+	if r.session.Tx.Open && cmd.Spec == command.Select && !r.isClustered() {
 		cmd.Handler = ""
 	}
 	r.hideCluster(cmd)
@@ -168,7 +168,7 @@ func (r *resolver) hideRemoved(cmd *command.Command) {
 // hideCluster gives every valid subcommand of CLUSTER the refusal of a standalone Redis. As
 // in Redis, a transaction queues it, and reports the error in its result.
 func (r *resolver) hideCluster(cmd *command.Command) {
-	if cmd.Spec != nil && cmd.Named.Name == command.ClusterName && !r.session.Forwarded && r.member.Cluster.HidesCluster() {
+	if cmd.Spec != nil && cmd.Named.Name == command.ClusterName && !r.session.Forwarded && r.hidesCluster() {
 		cmd.Handler = command.ClusterName + "|" + cmd.Spec.Name
 		cmd.Failure = command.ErrNoCluster
 	}

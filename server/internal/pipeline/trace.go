@@ -56,7 +56,7 @@ func (l *recorder) traces(cmd *command.Command) bool {
 	switch s, router := l.session, l.member.Router; {
 	case cmd.Refusal != "" || cmd.Spec.Flags&kv.Admin != 0 || cmd.Internal():
 		return false
-	case s.Sentinel || s.Greets(cmd):
+	case s.Sentinel || s.Greets(cmd) || l.isOfProxy(cmd):
 		return false
 	case !s.Forwarded:
 		return !s.FromMember()

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"diskv/internal/redis/proxy"
@@ -45,8 +46,22 @@ func newClient(s *Server, socket net.Conn) *client {
 	c := &client{server: s, core: s.core.Open(), socket: socket, raw: host.SocketOf(socket)}
 	c.changed.L = &s.mu
 	c.core.Driver = c
-	c.out = writer{server: s, conn: socket, raw: c.raw, wrote: c.core.Wrote, failed: func(error) { c.core.Gone() }}
+	c.out = writer{server: s, conn: socket, raw: c.raw, wrote: c.wrote, failed: func(error) { c.core.Gone() }}
 	return c
+}
+
+// wrote reports bytes that the socket has taken. A closed socket on the same machine has answered them with a reset by now.
+func (c *client) wrote(n int) {
+	if c.core.Offers() && isReset(c.raw) {
+		c.core.Gone()
+	}
+	c.core.Wrote(n)
+}
+
+func isReset(socket host.Socket) bool {
+	var failure int
+	_ = socket.Control(func(fd uintptr) { failure, _ = syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_ERROR) })
+	return failure != 0
 }
 
 // follow carries out the wishes of the core, and appends the writers that have got bytes.
@@ -212,7 +227,7 @@ func (c *client) serveLink(ctx context.Context, l *link, address string) error {
 	s.unlock()
 	take := func(data []byte) {
 		if c.core.Waits() && c.raw.HungUp() {
-			c.core.InputEnded()
+			c.core.HungUp()
 		}
 		c.core.ReceiveLink(l.number, data)
 	}

@@ -20,6 +20,6 @@ func TestTimeAdvancesWhateverTheWallClockDoes(t *testing.T) {
 		{"it is set back", 5, -995, 3605},
 		{"the machine sleeps for a minute", 6, -934, 3666},
 	} {
-		require.EqualValues(t, step.want*1e9, c.read(step.monotonic*1e9, step.wall*1e9), step.event)
+		require.Equal(t, step.want*1e9, c.read(step.monotonic*1e9, step.wall*1e9), step.event)
 	}
 }
