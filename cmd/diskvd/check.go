@@ -16,6 +16,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/internal/sys/conf"
+	"diskv/internal/sys/input"
 	"diskv/server"
 	"diskv/server/join"
 	"diskv/server/redis"
@@ -48,11 +49,11 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 
 	out := cli.TextOnly(cmd.OutOrStdout())
 	for _, text := range slices.Concat(o.warnings.texts, remarks) {
-		printLine(out, "note: "+text)
+		printLine(out, "note: "+input.WithoutPasswords(text))
 	}
 	o.warnings.texts = nil
 	for _, problem := range problems {
-		printLine(out, problem.Error())
+		printLine(out, input.WithoutPasswords(problem.Error()))
 	}
 	if len(problems) > 0 {
 		return cli.ExitError{Status: cli.ExitUsage, Err: errors.New(cli.Count(len(problems), "problem") + " would stop the start")}

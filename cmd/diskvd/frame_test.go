@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
@@ -50,6 +51,18 @@ func TestAMemberAndTheProxyReadSettingsAlike(t *testing.T) {
 	require.Contains(t, runNow(t, noEnv, "--listen", "a:1", "--peers", "a:1,b:2,").stderr, "remove the stray comma")
 	got := runNow(t, noEnv, "--check", "--config", writeFile(t, "conf", "peers redis://:sesame@a:1"))
 	require.Contains(t, got.stdout, `conf:1: peers "redis://xxxxx@a:1"`)
+}
+
+func TestNoFlagShowsThePasswordOfAURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, url := range []string{"redis://app:sesame@a.test:1", "s3://key:open/sesame@bucket/prefix"} {
+		serveCommand(newOptions(noEnv)).Flags().VisitAll(func(f *pflag.Flag) {
+			got := runNow(t, noEnv, "--check", "--"+f.Name+"="+url)
+			require.NotContains(t, got.stdout+got.stderr, "sesame", f.Name)
+		})
+		got := runNow(t, noEnv, "proxy", "--members", "a.test:1", "--tls-ca-file", url)
+		require.Contains(t, got.stderr, "xxxxx@")
+	}
 }
 
 func TestTheListsOfMembersAddUp(t *testing.T) {

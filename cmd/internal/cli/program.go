@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/internal/release"
+	"diskv/internal/sys/input"
 )
 
 // Exit statuses of all programs. Each program defines its own from 3 on.
@@ -84,7 +85,7 @@ func (p *Program) Exit(err error) int {
 	case errors.As(err, &exit) && exit.Err == nil:
 		return exit.Status
 	}
-	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: %v\n", p.name, err)
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: %s\n", p.name, input.WithoutPasswords(err.Error()))
 	return exit.Status
 }
 

@@ -46,7 +46,13 @@ var (
 	// login reaches to the last @, because people do not escape their passwords.
 	login          = regexp.MustCompile(`(?s)^(\W*[\w+]+://)?.*@`)
 	passwordOption = regexp.MustCompile(`(?is)(password|pass|pwd|auth)=.*`)
+	urlPassword    = regexp.MustCompile(`(://[^\s/:@"]*:)[^\s"]+@`)
 )
+
+// WithoutPasswords returns a whole message without the passwords of its URLs. It covers a URL at any setting, such as the name of a file.
+func WithoutPasswords(message string) string {
+	return urlPassword.ReplaceAllString(message, "${1}xxxxx@")
+}
 
 // WithoutLogin returns a refused value for a message. It hides the login of a URL, and the password of a connection string.
 func WithoutLogin(value string) string {
