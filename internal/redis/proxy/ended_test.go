@@ -56,3 +56,22 @@ func TestAPatientClientOfAHealthyMemberMayCloseItsSendingSide(t *testing.T) {
 	c.answer("", ":1")
 	c.hears(":1")
 }
+
+func TestAWriteWithAnUnknownResultIsRevokedBeforeNewerOnes(t *testing.T) {
+	first := seeded(t, "INCR old")
+	first.answer("DISKV.OP.FRESH ~1~1 1 INCR old")
+	s := first.s
+	s.setAll("no")
+	s.pass(proxy.DefaultPatience + time.Second)
+	first.hears("-UNKNOWNRESULT .*")
+	s.setAll("yes")
+	later := talk{s.Open(), s}
+	later.say("INCR new")
+	later.greet()
+	later.answer("")
+	first.cut()
+	s.pass(time.Second)
+	first.greet()
+	first.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", ":0")
+	later.answer("DISKV.OP.FRESH .* INCR new")
+}

@@ -500,6 +500,8 @@ func TestNoPartOfADoubtfulTransactionIsCalledUnexecuted(t *testing.T) {
 	c.cut()
 	s.pass(proxy.DefaultPatience + time.Second)
 	c.hears("(-UNKNOWNRESULT [^-]*){3}-ERR the command was not executed[^-]*")
+	c.greet()
+	c.answer(".* DISKV.REVOKE", ":0")
 
 	c = talk{s.Open(), s}
 	c.say("MULTI", "INCR k", "PING", "EXEC")

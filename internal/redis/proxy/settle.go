@@ -202,6 +202,9 @@ func (c *Conn) giveUp(code, cause string) {
 		}
 	}
 	c.close()
+	if doubtful > 0 && len(c.queue) > 0 { // the application goes on, with another connection
+		c.precedeOthers()
+	}
 }
 
 // fail is giveUp where no later link could revoke anything.
