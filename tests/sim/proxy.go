@@ -61,7 +61,8 @@ func (w *group) startProxy() {
 	if s.dice.chance(0.3) {
 		patience = s.dice.between(w.load.timeout/2, 2*w.load.timeout)
 	}
-	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience})
+	returnAfter := s.dice.between(proxy.ProbeInterval, 5*time.Second)
+	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience, ReturnAfter: returnAfter})
 	s.impatience = newImpatience(s.dice)
 	w.proxy = s
 	s.every(proxy.TickInterval, s.tick)
@@ -82,6 +83,12 @@ func (w *group) startProxy() {
 	if s.dice.chance(0.5) {
 		s.core.CloseOnGap = s.dice.chance(0.5)
 		s.startPubSub()
+	}
+	if s.dice.chance(0.5) {
+		s.runSwitcher()
+	}
+	if s.dice.chance(0.5) {
+		s.runHalfClosed()
 	}
 }
 
@@ -128,11 +135,20 @@ func (s *sidecar) probe(n *node) {
 		identity := must(parseReply(identityOf(n, r)))
 		s.w.after(s.w.net.clientDelay(), func() {
 			s.do(func() {
-				s.core.Members().Answered(addressOf(n), identity)
+				s.takeIdentity(n, identity)
 				s.checkLinks(n)
 			})
 		})
 	})
+}
+
+func (s *sidecar) takeIdentity(n *node, identity resp.Value) {
+	m := s.core.Members()
+	chosen, moves := m.Current(), m.Moves
+	m.Answered(addressOf(n), identity)
+	if m.Current() != chosen && m.Moves == moves {
+		s.w.mark("proxy: preferred member used again")
+	}
 }
 
 // checkLinks answers the proxy's question about its quiet links. A member has bytes on the way only on a severed one.
@@ -240,7 +256,9 @@ func (s *sidecar) follow(a *application) {
 	if requests, _ := a.conn.TakeRequests(nil); len(requests) > 0 {
 		a.link.send(requests)
 	}
-	if output := a.conn.TakeOutput(nil); len(output) > 0 {
+	if output := a.conn.TakeOutput(nil); len(output) > 0 && a.dead {
+		a.reset()
+	} else if len(output) > 0 {
 		a.conn.Wrote(len(output))
 		for in := resp.NewReplyReader(bytes.NewReader(output), resp.ReplyOptions{Buffer: 256}); ; {
 			reply, err := in.ReadReply()

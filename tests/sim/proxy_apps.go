@@ -20,7 +20,7 @@ import (
 //   - Each job that was pushed reaches one worker once, or is in the queue at the end. Workers leave at any time.
 //   - An archivist loses no record (archives.go).
 //
-// proxy_impatient.go and proxy_subscribers.go have further ones.
+// proxy_impatient.go, proxy_standalone.go and proxy_subscribers.go have further ones.
 
 // proxiedQueue is the list of their jobs.
 const proxiedQueue = "p-jobs"
@@ -39,7 +39,9 @@ type application struct {
 	checks     []func(resp.Value)        // for the next replies
 	next       func()                    // follows the last of them
 	failed     bool                      // it has got an error of the proxy
+	refused    bool                      // a member has refused a SELECT, perhaps that which restores its database
 	left       bool
+	dead       bool // it has left, but the proxy learns that only from its next bytes
 	closed     bool
 }
 
@@ -137,7 +139,7 @@ func (a *application) end() {
 	s := a.s
 	a.closed = true
 	closesAtGap := a.subscriber != nil && s.core.CloseOnGap
-	if !a.left && !closesAtGap && (!a.failed || len(a.checks) > 0) {
+	if !a.left && !closesAtGap && (!a.failed && !a.refused || len(a.checks) > 0) {
 		s.w.fail("the proxy closes a connection without a cause, or before %d replies", len(a.checks))
 	}
 	s.w.after(s.dice.around(s.w.load.think), func() {

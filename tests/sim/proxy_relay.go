@@ -32,7 +32,10 @@ type link struct {
 
 	severed bool // the proxy has lost it
 	ended   bool // the member executes nothing more
-	arrival time.Duration
+	// quitting means that it has refused a vital command, and takes no later one.
+	quitting bool
+	arrival  time.Duration
+	db       uint8
 
 	received int        // commands
 	inbox    []*relayed // those for later batches
@@ -141,6 +144,7 @@ func (l *link) send(requests []byte) {
 func (l *link) take(r *replica.Replica, words [][]byte) {
 	prefix, args := relay.Cut(words)
 	switch {
+	case l.quitting:
 	case !bytes.EqualFold(args[0], []byte("PSUBSCRIBE")):
 		l.inbox = append(l.inbox, l.prepare(r, words))
 	case !r.Serves():
@@ -262,6 +266,8 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
 		}
 	case name == "HELLO":
 		c.own = []byte("%0\r\n")
+	case name == "SELECT":
+		l.selectDB(c, args[1])
 	case name == "MULTI":
 		l.tx = &transaction{}
 		c.own = []byte("+OK\r\n")
@@ -287,6 +293,7 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
 	}
 	c.Prepared, c.own = kv.Prepare(args)
 	c.Command.MaxValue = proxiedLimit
+	c.Command.DB = l.db
 	if prefix.Seq != 0 {
 		c.Command.Session, c.Command.Seq = must(kv.ParseSessionID(prefix.Session)), prefix.Seq
 		c.Command.Owner, c.Write = kv.OwnedByProxy, true

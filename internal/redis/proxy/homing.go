@@ -3,13 +3,12 @@ package proxy
 import "time"
 
 // The first of the members is the one in the application's zone, so the proxy returns to it once it has been ready for a while. New
-// links go there at once. The member that they leave is well, so an old link moves only when its connection cannot notice that.
+// links go there at once. The member that they leave is well, so an old link moves only when its connection cannot notice that (ties.go).
 //
 // A login outlasts its password only on its old link. So the proxy first tries it, with a [Question].
 
 const (
-	// returnAfter is the time for which a preferred member must have been ready.
-	returnAfter = 30 * time.Second
+	defaultReturnAfter = 30 * time.Second
 	// proofTime is the time for which a login that has worked is trusted to work again.
 	proofTime = 10 * time.Second
 )
@@ -27,7 +26,7 @@ func (m *Members) returnToPreferred() {
 		if who == m.current || !who.given {
 			return
 		}
-		steady := m.serves(who) && who.heard-who.steadySince >= returnAfter
+		steady := m.serves(who) && who.heard-who.steadySince >= m.returnAfter
 		if steady && !who.lowDisk && who.level >= m.current.level {
 			m.current = who
 			m.since = m.now
@@ -54,12 +53,12 @@ func (c *Conn) isAway() bool {
 	if c.link.phase != serving || c.link.address == m.Current() {
 		return false
 	}
-	return c.isPlain() && m.Ready() && m.now >= m.current.avoidUntil+returnAfter
+	return c.isPlain() && m.Ready() && m.now >= m.current.avoidUntil+m.returnAfter
 }
 
 // goHome drops a link that is away, if that costs nothing now, and returns whether it has. The next step begins the new one.
 func (c *Conn) goHome() bool {
-	if !c.isAway() || c.inputEnded || c.closing || c.draining {
+	if !c.isAway() || c.isTied() || c.inputEnded || c.closing || c.draining {
 		return false
 	}
 	if proved := c.proveLogin(); !proved {
@@ -69,11 +68,16 @@ func (c *Conn) goHome() bool {
 		return false
 	}
 	c.homing.allowed--
-	c.dropLink()
-	c.link.served = false
-	c.link.cause = "" // nothing has failed
+	c.leaveByChoice()
 	c.link.idle = true
 	return true
+}
+
+// leaveByChoice drops a link on which nothing has failed.
+func (c *Conn) leaveByChoice() {
+	c.dropLink()
+	c.link.served = false
+	c.link.cause = ""
 }
 
 // proveLogin asks for a proof of the connection's login if one is due, and returns whether it has one. A login that was refused gets none.

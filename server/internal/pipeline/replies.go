@@ -175,9 +175,9 @@ func (w *Replies) count(req *request, now time.Duration, replyBytes int, failed 
 }
 
 // Written returns a slot that covers all writes of the connection. The slots of
-// forwarded writes are unknown, but every later leader has them in its log.
+// forwarded writes are unknown, but every later leader has them in its log. So are those that a proxy's client has made on an earlier relay.
 func (w *Replies) Written(s *replica.Status) paxos.Slot {
-	if w.wroteAway {
+	if w.wroteAway || w.wrote == 0 && w.session.Relay {
 		return max(w.wrote, s.Last, 1)
 	}
 	return max(w.wrote, 1)
