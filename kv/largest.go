@@ -3,6 +3,7 @@ package kv
 import (
 	"slices"
 
+	"diskv/internal/state/census"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -20,6 +21,8 @@ type KeySize struct {
 type KeySearch struct {
 	Wanted  int       // number of keys; above 0
 	Largest []KeySize // so far, the largest first
+	// Census gets each key, unless it is nil. It is not meant for embedding.
+	Census *census.Census
 
 	db    int
 	shard shard.ID
@@ -39,7 +42,7 @@ func (s *Store) SearchKeys(k *KeySearch, effort int) (ended bool) {
 			if effort < 0 {
 				return false
 			}
-			if !k.mayImprove(d) {
+			if k.Census == nil && !k.mayImprove(d) {
 				continue
 			}
 			if !k.searchShard(d, &effort) {
@@ -63,6 +66,7 @@ func (k *KeySearch) mayImprove(d *keyspace.ShardData) bool {
 // searchShard meets at least one key, and reports whether it has reached the end of the shard.
 func (k *KeySearch) searchShard(d *keyspace.ShardData, effort *int) (ended bool) {
 	ended = true
+	described := census.Key{DB: k.db}
 	d.Items.AscendGreaterOrEqual(keyspace.At(k.next), func(it keyspace.Item) bool {
 		if *effort < 0 {
 			k.next, ended = slices.Clone(it.Key()), false
@@ -71,6 +75,10 @@ func (k *KeySearch) searchShard(d *keyspace.ShardData, effort *int) (ended bool)
 		*effort--
 		if bytes := it.Memory(); k.qualifies(bytes) {
 			k.add(it, bytes)
+		}
+		if k.Census != nil {
+			describeItem(&described, it)
+			k.Census.Add(&described)
 		}
 		return true
 	})

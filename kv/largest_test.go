@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/census"
 )
 
 func TestSearchFindsTheLargestKeysBesideWrites(t *testing.T) {
@@ -45,6 +47,19 @@ func BenchmarkSearchKeys(b *testing.B) {
 	for b.Loop() {
 		if s.SearchKeys(&search, 512) {
 			search = KeySearch{Wanted: 10}
+		}
+	}
+}
+
+func BenchmarkCensus(b *testing.B) {
+	s := New()
+	for i := range 1_000_000 {
+		executeLine(s, "SET", fmt.Sprint("user:", i, ":cart"), "value")
+	}
+	search := KeySearch{Wanted: 10, Census: new(census.Census)}
+	for b.Loop() {
+		if s.SearchKeys(&search, 512) {
+			search = KeySearch{Wanted: 10, Census: new(census.Census)}
 		}
 	}
 }

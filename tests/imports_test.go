@@ -94,14 +94,14 @@ var arrows = map[string][]string{
 		"server/config", "server/monitor", "server/node", "server/route", "shard", "internal/state",
 	},
 	"server/internal/pipeline": {
-		"server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors",
+		"server/internal/oncall", "server/internal/allkeys", "server/internal/barrier", "server/internal/command", "server/internal/conn", "server/internal/cursors",
 		"server/internal/duty", "server/internal/limits", "server/internal/mempool", "server/internal/pipeline/internal", "server/internal/pubsub",
 		"server/internal/readers", "server/internal/reserve", "server/internal/session", "server/internal/settings", "server/internal/stats",
 		"server/internal/tracer", "kv", "paxos", "replica", "server/config", "server/dispatch", "server/loop", "server/monitor",
 		"server/internal/movewait", "server/node", "server/route", "shard/master", "internal/state",
 	},
 	"server/internal/handlers": {
-		"server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster",
+		"server/internal/oncall", "server/internal/admin", "server/internal/auth", "server/internal/barrier", "server/internal/clientlist", "server/internal/cluster",
 		"server/internal/command", "server/internal/conn", "server/internal/cursors", "server/internal/keytransfer", "server/internal/pubsub",
 		"server/internal/replicas", "server/internal/session", "server/internal/stats", "server/internal/tracer", "kv", "paxos",
 		"replica", "server/config", "server/monitor", "server/node", "server/route", "shard", "shard/mark", "shard/migrate",
@@ -123,6 +123,7 @@ var arrows = map[string][]string{
 	"server/internal/barrier":     {"server/node", "replica", "kv"},
 	"server/internal/keytransfer": {"kv", "internal/sys"},
 	"server/internal/limits":      {"server/config", "kv", "internal/redis"},
+	"server/internal/oncall":      {"kv", "internal/state"},
 	"server/internal/tracer":      {"internal/redis"},
 	"server/internal/movewait":    {"internal/redis"},
 	"server/internal/clientlist":  {"internal/redis"},
@@ -143,7 +144,7 @@ var arrows = map[string][]string{
 	"server/internal/settings":    {"internal/state"},
 	"server/internal":             {},
 	"server/monitor": {
-		"server/internal/guard", "server/internal/replicas", "server/node", "server/route", "replica", "paxos", "kv", "internal/health",
+		"server/internal/oncall", "server/internal/guard", "server/internal/replicas", "server/node", "server/route", "replica", "paxos", "kv", "internal/health",
 		"internal/sys",
 	},
 	"server/route": {

@@ -15,15 +15,19 @@ import (
 	"diskv/client"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/top"
 )
 
 func (a *app) top() *cobra.Command {
-	t := &topRun{app: a}
+	t := &topRun{app: a, scanners: map[string]bool{}}
 	cmd := &cobra.Command{
-		Use: "top", Short: "Watch the load of all members, and the slow commands", Args: cli.Arguments(0, 0),
+		Use: "top", Short: "Watch the load, and the keys, queues and programs behind it", Args: cli.Arguments(0, 0),
 		Long: `Show the load of each member, the most frequent commands, and the newest slow commands
-with their slowest stage. On a terminal the screen updates until you press q. Elsewhere,
-and with --json, top prints one interval unless --count asks for more.`,
+with their slowest stage. Then show the memory by prefix, the longest queues, the busiest
+programs and the hottest keys. Keys need +scan, and programs need +client|list.
+
+On a terminal the screen updates until you press q. Elsewhere, and with --json, top prints
+one interval unless --count asks for more.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if t.interval <= 0 {
 				return cli.Usage("--interval %v: must be above 0", t.interval)
@@ -44,13 +48,15 @@ type topRun struct {
 	app      *app
 	interval time.Duration
 	count    int
-	last     *topReading // nil before the first
+	last     *topReading     // nil before the first
+	scanners map[string]bool // the addresses of the members that scan their keys
 }
 
 // topReading holds the counters of all members at one time.
 type topReading struct {
 	status *clusterStatus
 	slow   []slowCommand
+	tables *top.Report
 }
 
 func (t *topRun) run(ctx context.Context) error {
@@ -66,7 +72,8 @@ func (t *topRun) run(ctx context.Context) error {
 			return t.watch(ctx, s, first)
 		}
 	}
-	for i := 0; i < max(t.count, 1) && t.pause(ctx); i++ {
+	t.awaitScan(ctx)
+	for i := 0; i < max(t.count, 1) && sleep(ctx, t.interval); i++ {
 		f, err := t.next(ctx)
 		if err == nil {
 			err = t.app.Result(f, func() { t.app.Printf("%s\n\n", strings.Join(f.lines(math.MaxInt), "\n")) })
@@ -82,7 +89,7 @@ func (t *topRun) run(ctx context.Context) error {
 func (t *topRun) watch(ctx context.Context, s *screen, f *topFrame) error {
 	for {
 		err := s.draw(f.lines)
-		if err != nil || !t.pause(ctx) {
+		if err != nil || !sleep(ctx, t.interval) {
 			return err
 		}
 		f, err = t.next(ctx)
@@ -92,12 +99,12 @@ func (t *topRun) watch(ctx context.Context, s *screen, f *topFrame) error {
 	}
 }
 
-// pause waits for one interval. It returns false if ctx ends.
-func (t *topRun) pause(ctx context.Context) bool {
+// sleep waits for some time. It returns false if ctx ends.
+func sleep(ctx context.Context, length time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(t.interval):
+	case <-time.After(length):
 		return true
 	}
 }
@@ -120,7 +127,7 @@ func (t *topRun) next(ctx context.Context) (*topFrame, error) {
 		return nil, err
 	}
 	s.assess()
-	t.last = &topReading{status: s, slow: t.readCommands(ctx, s.reachable())}
+	t.last = &topReading{status: s, slow: t.readCommands(ctx, s.reachable()), tables: t.readTables(ctx, s)}
 	return t.last.since(before), nil
 }
 

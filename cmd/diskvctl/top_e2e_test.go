@@ -19,3 +19,11 @@ func TestTopShowsSlowCommands(t *testing.T) {
 	require.NoError(t, err)
 	retried(t, `(?s)leader +\d.*execute +INFO`, at(t, g.Addrs...), "top", "--interval=1ms")
 }
+
+func TestTopPrintsTheKeysOfTheGroupOnce(t *testing.T) {
+	t.Parallel()
+	g := inproc.Start(t, 3)
+	g.Do(0, "RPUSH", "queue:\x1b[2J", "a", "b")
+	retried(t, `(?s) 1 +1 +queue:<id> +queue:\\x1b\[2J\n.*\n2 +0 +- .* list +queue:\\x1b\[2J\n\n`, at(t, g.Addrs...), "top", "--count=1")
+	retried(t, `"name": "queue:.*",\s+"type": "list"`, at(t, g.Addrs...), "top", "--interval=1ms", "--json")
+}

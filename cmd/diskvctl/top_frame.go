@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/state/top"
 	"diskv/shard"
 )
 
-// topRows bounds the lists of commands and of slow commands.
-const topRows = 10
+// topRows bounds each list of the text, and those of commands in JSON. jsonRows bounds the others.
+const topRows, jsonRows = 10, 256
 
 // topFrame describes one interval. It is the JSON output of top.
 type topFrame struct {
@@ -22,6 +23,7 @@ type topFrame struct {
 	Commands []commandLoad `json:"commands"` // of all members; the most frequent first
 	Slow     []slowCommand `json:"slow"`     // the newest first
 	Next     string        `json:"next"`
+	top.Report
 }
 
 type topMember struct {
@@ -59,6 +61,10 @@ type slowCommand struct {
 // since returns the frame between an earlier INFO of members and this reading.
 func (r *topReading) since(before []member) *topFrame {
 	f := &topFrame{Time: time.Now(), Commands: []commandLoad{}, Slow: append([]slowCommand{}, r.slow...), Next: r.status.Next}
+	if r.tables != nil {
+		f.Report = *r.tables
+		f.Cut(jsonRows)
+	}
 	for _, g := range r.status.Groups {
 		for i, m := range g.probed {
 			row := topMember{
@@ -109,7 +115,7 @@ func (m *member) keys() (sum int64) {
 }
 
 // topOverhead lists the commands that top itself, the status page and idle members send.
-var topOverhead = []string{"info", "diskv.slowlog", "diskv.report", "diskv.routes", "diskv.settled"}
+var topOverhead = []string{"info", "diskv.slowlog", "diskv.report", "diskv.routes", "diskv.settled", "diskv.top"}
 
 // loadBetween returns the load of a member between two readings, and the commands that no other
 // member counts. The load is unknown after a restart, and if a reading lacks these counts.
@@ -150,34 +156,52 @@ func growth(before, now string) float64 {
 	return max(to-from, 0)
 }
 
-// lines returns the frame as text. The two lists share the lines that the members leave.
+// lines returns the frame as text. The other tables share the lines that the members leave.
 func (f *topFrame) lines(height int) []string {
 	out := []string{f.Time.Format(time.TimeOnly) + "  next: " + strings.ReplaceAll(f.Next, "\n", "; ")}
-	const headLines = 2
-	table := func(rows [][]string, most int, head ...string) {
-		most = min(most, len(rows))
-		if most > 0 {
-			var text strings.Builder
-			_ = cli.Table(&text, head, rows[:most]) // a Builder never fails
-			out = append(out, strings.Split("\n"+strings.TrimSuffix(text.String(), "\n"), "\n")...)
-		}
+	out = append(out, reportNotes(&f.Report)...)
+	members := tableOf(f.Members, (*topMember).row, "GROUP", "ADDRESS", "ROLE", "CMD/S", "ERR/S", "FSYNC", "CPU", "LAG", "CONNS", "KEYS", "MEMORY")
+	out = members.appendLines(out, len(members.rows))
+	tables := append([]topTable{
+		tableOf(f.Commands, (*commandLoad).row, "COMMAND", "CMD/S", "MEAN"),
+		tableOf(f.Slow, func(c *slowCommand) []string { return c.row(f.Time) }, "AGO", "ADDRESS", "TOOK", "STAGE", "SLOW COMMAND"),
+	}, reportTables(&f.Report)...)
+	for i, rows := range shareLines(tables, height-len(out)) {
+		out = tables[i].appendLines(out, rows)
 	}
-	var members, commands, slow [][]string
-	for _, m := range f.Members {
-		members = append(members, m.row())
-	}
-	for _, c := range f.Commands {
-		commands = append(commands, []string{c.Name, rate(c.PerSecond), latency(c.Mean)})
-	}
-	for _, c := range f.Slow {
-		slow = append(slow, c.row(f.Time))
-	}
-	table(members, len(members), "GROUP", "ADDRESS", "ROLE", "CMD/S", "ERR/S", "FSYNC", "CPU", "LAG", "CONNS", "KEYS", "MEMORY")
-	left := height - len(out) - 2*headLines
-	table(commands, max(left/2, left-len(slow)), "COMMAND", "CMD/S", "MEAN")
-	table(slow, height-len(out)-headLines, "AGO", "ADDRESS", "TOOK", "STAGE", "SLOW COMMAND")
 	return out
 }
+
+// shareLines returns the number of rows for each table. They take turns, and a first row also needs an empty line and a heading.
+func shareLines(tables []topTable, lines int) []int {
+	const headLines = 2
+	rows := make([]int, len(tables))
+	for turn := range topRows {
+		cost := 1
+		if turn == 0 {
+			cost += headLines
+		}
+		for i, t := range tables {
+			if rows[i] == turn && turn < len(t.rows) && cost <= lines {
+				rows[i]++
+				lines -= cost
+			}
+		}
+	}
+	return rows
+}
+
+// appendLines appends an empty line, the heading and the first rows, unless there are none.
+func (t topTable) appendLines(out []string, rows int) []string {
+	if rows == 0 {
+		return out
+	}
+	var text strings.Builder
+	_ = cli.Table(&text, t.head, t.rows[:rows]) // a Builder never fails
+	return append(out, strings.Split("\n"+strings.TrimSuffix(text.String(), "\n"), "\n")...)
+}
+
+func (c *commandLoad) row() []string { return []string{c.Name, rate(c.PerSecond), latency(c.Mean)} }
 
 func (m *topMember) row() []string {
 	load, state := []string{"-", "-", "-", "-"}, []string{"-", "-", "-", "-"}

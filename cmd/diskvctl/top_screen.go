@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"io"
+	"math"
 	"os"
 	"strings"
 
@@ -70,8 +71,8 @@ func (s *screen) draw(content func(height int) []string) error {
 		}
 	}
 	footer := "q: quit"
-	if len(lines) >= height {
-		footer += "; a taller window shows more members"
+	if len(content(math.MaxInt)) >= height {
+		footer += "; a taller window shows more"
 	}
 	rows[height-1] = clip(footer, width)
 	_, err := s.out.WriteString(cursorHome + eraseLine + strings.Join(rows, "\r\n"+eraseLine))

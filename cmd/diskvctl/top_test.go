@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/top"
 )
 
 func TestTopComputesRates(t *testing.T) {
@@ -49,4 +51,36 @@ func TestTopCountsEachCommandOnce(t *testing.T) {
 	)}
 	r.status.assess()
 	require.Equal(t, []commandLoad{{Name: "set", PerSecond: 70}}, r.since(groupWith(first, first, first).reachable()).Commands)
+}
+
+func TestTopPrintsKeysAndPrograms(t *testing.T) {
+	f := topFrame{Next: "nothing to do", Report: top.Report{
+		Scan:     &top.Scan{Age: new(200.0)},
+		Prefixes: []top.Prefix{{Name: "user:<id>:cart", Keys: 9, Lasting: 8, Memory: 900, Disk: 50 << 20, Largest: "user:1:cart"}},
+		Queues: []top.Queue{
+			{Name: "jobs", Type: "list", Bytes: 100, Length: new(int64(70)), Growth: new(5.0)},
+			{Name: "mail", Type: "stream", Bytes: 100, Length: new(int64(600)), Growth: new(-2.0), EmptyIn: new(300.0)},
+			{Name: "old", DB: 2, Type: "zset", Bytes: 100},
+		},
+		Programs: []top.Program{{Origin: top.Origin{Host: "app1", User: "shop", Name: "web", Library: "redis-py"}, Connections: 4, Commands: 80, BytesIn: 800}},
+		HotKeys:  []top.HotKey{{Name: "flags", Commands: 75}},
+		Needs:    []string{"+select"},
+	}}
+	require.Equal(t, `00:00:00  next: nothing to do
+some keys or programs are hidden: they need +select
+
+MEMORY     DISK    KEYS  NO TTL  PREFIX (3m ago)  LARGEST KEY
+900 bytes  50 MiB  9     8       user:<id>:cart   user:1:cart
+
+LENGTH   GROWTH/S  EMPTY IN  SIZE       TYPE    QUEUE
+70       +5        never     100 bytes  list    jobs
+600      -2        5m        100 bytes  stream  mail
+on disk  -         -         100 bytes  zset    old (db 2)
+
+CMD/S  IN/S       OUT/S    CONNS  HOST  USER  PROGRAM
+80     800 bytes  0 bytes  4      app1  shop  web (redis-py)
+
+CMD/S  HOT KEY
+75     flags`, strings.Join(f.lines(24), "\n"))
+	require.Contains(t, f.lines(14), "75     flags", "each table gets a row before any gets two")
 }

@@ -7,7 +7,7 @@ groups:
   - name: diskv
     rules:
       - alert: DiskvNoLeader
-        expr: count by (job, group) (up{job=~".*diskv.*"}) unless on (job, group) diskv_leading == 1
+        expr: count by (job, group) (up{job=~".*diskv.*", job!~".*diskv.?proxy.*"}) unless on (job, group) diskv_leading == 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -17,8 +17,8 @@ groups:
       # Service discovery drops the targets of deleted pods, and then no other rule has data.
       - alert: DiskvTargetsVanished
         expr: |
-          count by (job, group) (last_over_time(up{job=~".*diskv.*"}[1d])) unless on (job, group) up
-          or on () absent(up{job=~".*diskv.*"})
+          count by (job, group) (last_over_time(up{job=~".*diskv.*", job!~".*diskv.?proxy.*"}[1d])) unless on (job, group) up
+          or on () absent(up{job=~".*diskv.*", job!~".*diskv.?proxy.*"})
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -111,7 +111,7 @@ groups:
             Without an archive, that works until {{ .Value | humanizeTimestamp }}.{{ end }}
 
       - alert: DiskvMemberDown
-        expr: up{job=~".*diskv.*"} == 0 or (diskv_ready == 0 unless diskv_joining == 1)
+        expr: up{job=~".*diskv.*", job!~".*diskv.?proxy.*"} == 0 or (diskv_ready == 0 unless diskv_joining == 1)
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -288,6 +288,25 @@ groups:
           summary: "Searches in the index {{ $labels.index }} of group {{ $labels.group }} of {{ $labels.job }} miss {{ $value }} documents."
           description: Compare the documents with the schema in FT.INFO. A field has a value of the wrong type, or a document is too large.
 
+      # A burst that its workers absorb within half an hour raises no alert. Sorted sets and streams
+      # without consumer groups often grow on purpose: name those that are queues in the setting metrics-keys.
+      - alert: DiskvQueueGrows
+        expr: |
+          max by (job, group) (diskv_longest_queue_length{type="list"} > 100000 and delta(diskv_longest_queue_length[10m]) > 0)
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The longest list of group {{ $labels.group }} of {{ $labels.job }} keeps growing, and has {{ $value }} elements."
+          description: Run diskvctl top, which names it. Check its workers. See docs/oncall.md.
+
+      - alert: DiskvListedQueueGrows
+        expr: max by (job, group, db, key) (diskv_key_backlog > 1000 and delta(diskv_key_backlog[10m]) > 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The queue {{ $labels.key }} of group {{ $labels.group }} of {{ $labels.job }} keeps growing, and has {{ $value }} jobs."
+          description: Check its workers. diskvctl top shows its growth, and who sends the most. See docs/oncall.md.
+
       # Every kind without a rule of its own, also those of later releases.
       - alert: DiskvFinding
         expr: |
@@ -302,3 +321,42 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports the {{ $labels.class }} {{ $labels.kind }}."
           description: Run diskvctl status for the cause and the next step.
+
+  - name: diskv-proxy
+    rules:
+      - alert: DiskvProxyDown
+        expr: up{job=~".*diskv.?proxy.*"} == 0 or diskv_proxy_ready == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} is down, or finds no ready member."
+          description: Its log has the cause for each member. If diskvctl status finds the group up, check --members and the network of the proxy.
+
+      - alert: DiskvProxyFailsCommands
+        expr: increase(diskv_proxy_unknown_results_total[5m]) + increase(diskv_proxy_refused_commands_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} has answered commands with errors of its own."
+          description: Its log has the causes. A write that got UNKNOWNRESULT may have run. See docs/connecting.md.
+
+      - alert: DiskvProxyClosesClients
+        expr: increase(diskv_proxy_evicted_connections_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The proxy {{ $labels.instance }} has closed connections to free their memory."
+          description: Find the client that does not read its replies, or raise --max-buffers.
+
+      - alert: DiskvProxyMissedMessages
+        expr: increase(diskv_proxy_subscriber_gaps_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscribers behind the proxy {{ $labels.instance }} may have missed messages."
+          description: Let them read their state again. With --close-on-gap they lose their connections instead, as with Redis.
+
+      - alert: DiskvProxyUnprotected
+        expr: diskv_proxy_exactly_once == 0 and diskv_proxy_ready == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The group of the proxy {{ $labels.instance }} has a feature level below 0.6, so a failover can fail its writes."
+          description: Upgrade all members. diskvctl upgrade shows what the group waits for.

@@ -16,3 +16,8 @@ scrape_configs:
     static_configs:
       - targets: ["db1:8379", "db2:8379", "db3:8379"] # the addresses of --http
         labels: {group: "1"}
+
+  # The alerts take a job with "diskv-proxy" in its name for proxies. Leave it out if you run none.
+  - job_name: diskv-proxy
+    static_configs:
+      - targets: ["app1:9379"] # the addresses of diskvd proxy --http

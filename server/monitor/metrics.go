@@ -7,6 +7,7 @@ import (
 	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/replicas"
 )
 
@@ -24,6 +25,8 @@ type Metrics struct {
 	Replicas func() (count int, lag int64)
 	// Feed describes each of them. It may be nil.
 	Feed *replicas.Hub
+	// OnCall has the tables about keys and programs. It may be nil.
+	OnCall *oncall.Watcher
 	// Info returns sections of INFO. It must be set before the first scrape.
 	Info func(sections ...string) (string, error)
 

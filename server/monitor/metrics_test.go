@@ -3,6 +3,7 @@ package monitor
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,11 +12,13 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/health"
+	"diskv/internal/state/census"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/certs"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
+	"diskv/server/internal/oncall"
 	"diskv/server/node"
 	"diskv/server/transport"
 )
@@ -97,6 +100,7 @@ func existingMetrics() map[string]string {
 	exporter{ch: exported}.counts(m)
 	exporter{ch: exported}.values(&leader, m)
 	exporter{ch: exported}.feed(0, 0)
+	exporter{ch: exported}.lengths(oncall.Lengths{Longest: map[string]int64{"list": 0}, Listed: make([]census.Key, 1)})
 	indexCollector{all: make([]kv.IndexStatus, 1)}.Collect(exported)
 	exporter{ch: exported}.certificate(&certs.Expiry{})
 	close(exported)
@@ -111,12 +115,18 @@ func existingMetrics() map[string]string {
 
 func TestDashboardAndAlertsUseExistingMetrics(t *testing.T) {
 	there := existingMetrics()
-	for _, file := range []string{"packaging/monitoring/alerts.yml", "packaging/monitoring/dashboard.json", "docs/monitoring.md", "docs/backups.md"} {
+	proxy, err := os.ReadFile("../../cmd/diskvd/internal/sidecar/http.go")
+	require.NoError(t, err)
+	for _, file := range []string{"docs/oncall.md", "packaging/monitoring/alerts.yml", "packaging/monitoring/dashboard.json", "docs/monitoring.md", "docs/backups.md"} {
 		text, err := os.ReadFile("../../" + file)
 		require.NoError(t, err)
 		used := regexp.MustCompile(`(diskv_\w+?)(_bucket|_sum|_count)?\b`).FindAllStringSubmatch(string(text), -1)
 		require.NotEmpty(t, used)
 		for _, name := range used {
+			if ofProxy, ok := strings.CutPrefix(name[1], "diskv_proxy_"); ok {
+				require.Contains(t, string(proxy), `{"`+ofProxy+`", `, file)
+				continue
+			}
 			require.Contains(t, there, name[1], file)
 		}
 	}

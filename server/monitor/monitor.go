@@ -27,7 +27,6 @@ type Monitor struct {
 	trends  trends
 	slow    slowSyncs
 	catchUp catchUp
-	largest keyFinder
 	looking iolock.Mutex // keeps the statuses for the journal in order
 
 	own     cached[*memberReport]
@@ -41,7 +40,6 @@ func New(n *node.Node, router *route.Router, metrics *Metrics, clients Clients) 
 	return &Monitor{
 		node: n, router: router, metrics: metrics, clients: clients,
 		history: history{metrics: metrics, last: metrics.read(time.Now())},
-		largest: keyFinder{wanted: make(chan struct{}, 1)},
 		trends:  trends{keyless: n.Options().Shardmaster()},
 		slow:    slowSyncs{limit: metrics.slowSync, dir: n.Dir().LogPath(), logger: n.Logger()},
 	}
@@ -70,7 +68,6 @@ func (m *Monitor) Run(listener net.Listener) {
 		var serving sync.WaitGroup
 		defer serving.Wait()
 		defer server.Close()
-		serving.Go(func() { m.largest.run(n) })
 		serving.Go(func() {
 			if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 				n.Logger().Error("the HTTP server has failed", "error", err)

@@ -21,10 +21,12 @@ var (
 	textScript string
 	//go:embed page/charts.js
 	chartsScript string
+	//go:embed page/top.js
+	topScript string
 	//go:embed page/status.js
 	statusScript string
 
-	pageScript = "'use strict';\n" + textScript + chartsScript + statusScript
+	pageScript = "'use strict';\n" + textScript + chartsScript + topScript + statusScript
 )
 
 // statusPage is the whole status page. It needs no other file or server.
@@ -84,10 +86,12 @@ func (m *Monitor) serveCluster(w http.ResponseWriter, r *http.Request) {
 		Keys:      hasKeys && m.clients.Trusts(user, password, "scan", "0"),
 	}
 	shown := c.shownTo(rights, r.URL.Query().Get("member"))
+	if watcher := m.metrics.OnCall; watcher != nil {
+		may := func(command ...string) bool { return m.clients.Trusts(user, password, command...) }
+		shown.Largest = showLargest(watcher, may)
+		shown.Top = showTop(watcher, may)
+	}
 	if hasKeys {
-		shown.Largest = m.largest.ask().shownTo(func(db int) bool {
-			return rights.Keys && (db == 0 || m.clients.Trusts(user, password, "select", strconv.Itoa(db)))
-		})
 		if all := m.node.Indexes(); len(all) > 0 {
 			lists := m.clients.Trusts(user, password, "ft._list")
 			shown.Indexes = showIndexes(all, func(db int) bool {

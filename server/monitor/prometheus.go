@@ -20,6 +20,9 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	e := exporter{ch: ch}
 	e.counts(m.metrics)
 	e.certificate(m.expiry())
+	if m.metrics.OnCall != nil {
+		e.lengths(m.metrics.OnCall.Lengths())
+	}
 	if s, err := m.node.Status(); err == nil {
 		info, _ := m.info() // a member that stops has no findings
 		e.findings(m.ownFindings(&s, info))

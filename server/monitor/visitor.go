@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"diskv/internal/anysort"
+	"diskv/internal/state/top"
 )
 
 // rights name the private data that a visitor may see. They hold only for the group of the
@@ -21,6 +22,7 @@ type shownCluster struct {
 	Slow     []shownCommand `json:"slow"`
 	Programs []program      `json:"programs"`
 	Largest  *shownKeys     `json:"largest"`           // of the serving member; null on a shardmaster
+	Top      *top.Report    `json:"top"`               // likewise
 	Indexes  []shownIndex   `json:"indexes,omitempty"` // of the serving member
 	Selected string         `json:"selected"`          // address of the member with the Details
 	Details  *report        `json:"details"`           // null: no answer

@@ -34,6 +34,7 @@ import (
 	"diskv/server/internal/handlers"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/mempool"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/pipeline"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/replicas"
@@ -67,6 +68,7 @@ type Server struct {
 	users       *auth.Users
 	aclLog      *auth.Log
 	replicas    *replicas.Hub
+	onCall      *oncall.Watcher
 	settings    *settings.Values
 	limits      *limits.Limits
 	broker      *pubsub.Broker
@@ -109,6 +111,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.background.Go(func() { srv.pool.Sweep(srv.eachSecond) })
 	srv.background.Go(func() { srv.broker.Run(srv.pool.Closed(), srv.relayLogged) })
 	srv.background.Go(func() { srv.replicas.Run(srv.pool.Closed()) })
+	srv.background.Go(func() { srv.onCall.Run(srv.pool.Closed()) })
 	srv.background.Go(srv.handlers.WatchViews)
 	srv.background.Go(srv.watchUsers)
 	srv.background.Go(srv.shareFiles)
@@ -131,6 +134,15 @@ func (srv *Server) openServices() {
 	srv.metrics.Replicas = srv.replicas.Lag
 	srv.metrics.Feed = srv.replicas
 	srv.metrics.Info = srv.admin.Info
+	srv.onCall = oncall.New(srv.withStore, srv.handlers.Traffic, func() string { return srv.admin.Text(oncall.ListSetting) })
+	if !srv.opts.Shardmaster() {
+		srv.metrics.OnCall = srv.onCall
+	}
+}
+
+// withStore implements [oncall.Store].
+func (srv *Server) withStore(use func(*kv.Store)) error {
+	return srv.node.DoBetweenCommands(func(r *replica.Replica) { use(node.StoreOf(r)) })
 }
 
 // The connections without a login get --max-memory divided by lobbyShare, and at least the memory for about 500 logins at the same time.
@@ -175,15 +187,15 @@ func (srv *Server) openParts() error {
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
 		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors,
-		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency,
+		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency, HotKeys: &srv.onCall.HotKeys,
 	}, srv.node.Reserve())
 	srv.node.OnRound(srv.pipelines.Facts)
 	srv.pipelines.Shortage.Notes = srv.node
 	srv.node.OnNote(srv.pipelines.Shortage.Receive)
 	*srv.handlers = handlers.Member{
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
-		Cursors: srv.pipelines.Cursors,
-		Admin:   srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
+		Cursors: srv.pipelines.Cursors, OnCall: srv.onCall,
+		Admin: srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
 		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: srv.openTracking(),
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -257,4 +258,38 @@ func TestStatusPagesOfACluster(t *testing.T) {
 		p.await("!document.querySelector('#group-2, .task')")
 		p.requireQuiet()
 	}
+}
+
+func TestStatusPageAnswersTheQuestionsOnCall(t *testing.T) {
+	const evil = "<b/onclick=alert(1)>&amp;"
+	g := process.StartGroup(t, process.Options{Size: 1})
+	m := g.Members[0]
+	_, err := m.Do("ACL", "SETUSER", "ada", "on", ">sesame", "+@all")
+	require.NoError(t, err)
+	c, err := process.Dial(m.Addr)
+	require.NoError(t, err)
+	var busy sync.WaitGroup
+	t.Cleanup(busy.Wait)
+	busy.Go(func() {
+		defer c.Close()
+		_, _ = c.Do("CLIENT", "SETNAME", "importer"+evil)
+		for i := 0; t.Context().Err() == nil; i++ {
+			_, _ = c.Do("RPUSH", "queue:"+evil+strings.Repeat("k", 200), "job")
+			_, _ = c.Do("SET", fmt.Sprint("user:", i, ":cart"), strings.Repeat("v", 500))
+			time.Sleep(5 * time.Millisecond)
+		}
+	})
+	p := startBrowser(t).open("http://" + m.HTTP + "/")
+	p.awaitText("#oncall", "a password and +client|list and +scan")
+	p.logIn("ada:sesame")
+	for i, text := range []string{"user:<id>:cart", "never", "importer" + evil, "queue:" + evil} {
+		p.awaitText(fmt.Sprintf("#oncall > :nth-child(%d)", i+1), text)
+	}
+	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
+	p.requireFit()
+	for _, width := range []int{390, 1280} {
+		p.resize(width)
+		p.shoot(fmt.Sprint("oncall-", width))
+	}
+	p.requireQuiet()
 }

@@ -121,6 +121,18 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"SourceLinkDown", series{"diskv_source_stopped": "0x70", "diskv_source_link_up": "0x70", "diskv_source_copied_bytes": "0x70"}},
 		{"", series{"diskv_source_link_up": "0x70", "diskv_source_copied_bytes": "0+9x70"}},
 		{"SourceLinkDown", series{"diskv_source_link_up": "0x70", "diskv_source_copied_bytes": strings.Repeat("0+9x9 ", 7) + "0"}},
+		{"QueueGrows", series{`diskv_longest_queue_length type="list"`: "0+9000x70"}},
+		{"", series{`diskv_longest_queue_length type="list"`: "0+9000x55 495000-1x15", `diskv_longest_queue_length type="zset"`: "0+9000x70"}},
+		{"ListedQueueGrows", series{`diskv_key_backlog key="celery"`: "0+50x70"}},
+		{"", series{`diskv_key_backlog key="celery"`: "9000-1x70"}},
+		{"", series{`up job="diskv-proxy"`: "1x70", "diskv_proxy_ready": "1x70", "diskv_proxy_exactly_once": "1x70"}},
+		{"ProxyDown", series{`up job="diskv-proxy"`: "0x70"}},
+		{"ProxyDown", series{"diskv_proxy_ready": "0x70", "diskv_proxy_exactly_once": "0x70"}},
+		{"ProxyFailsCommands", series{"diskv_proxy_unknown_results_total": "0+1x70", "diskv_proxy_refused_commands_total": "0x70"}},
+		{"ProxyFailsCommands", series{"diskv_proxy_unknown_results_total": "0x70", "diskv_proxy_refused_commands_total": "0+1x70"}},
+		{"ProxyClosesClients", series{"diskv_proxy_evicted_connections_total": "0+1x70"}},
+		{"ProxyMissedMessages", series{"diskv_proxy_subscriber_gaps_total": "0+1x70"}},
+		{"ProxyUnprotected", series{"diskv_proxy_ready": "1x70", "diskv_proxy_exactly_once": "0x70"}},
 		{"MigrationStuck", series{"diskv_shards_awaited": "500x70"}},
 		{"", series{"diskv_shards_awaited": "500-1x70"}},
 	} {
@@ -133,7 +145,10 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 				if !strings.HasPrefix(label, "instance=") {
 					label = fmt.Sprintf(`instance="db%d",%s`, group, label)
 				}
-				input = append(input, object{"values": values, "series": fmt.Sprintf(`%s{job="diskv",group="%d",%s}`, name, group, label)})
+				if !strings.Contains(label, "job=") {
+					label = `job="diskv",` + label
+				}
+				input = append(input, object{"values": values, "series": fmt.Sprintf(`%s{group="%d",%s}`, name, group, label)})
 			}
 		}
 		for alert := range strings.FieldsSeq(c.alerts) {
@@ -173,8 +188,8 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 	promtool(t, "test", "rules", file)
 }
 
-// startPrometheus scrapes a group with the example configuration, and returns its address.
-func startPrometheus(t *testing.T, g *process.Group) (addr string) {
+// startPrometheus scrapes a group and a proxy with the example configuration, and returns its address.
+func startPrometheus(t *testing.T, g *process.Group, proxy *process.Sidecar) (addr string) {
 	t.Helper()
 	rules, _ := monitoringFile(t, "alerts.yml")
 	_, config := monitoringFile(t, "prometheus.yml")
@@ -182,8 +197,8 @@ func startPrometheus(t *testing.T, g *process.Group) (addr string) {
 	for _, m := range g.Members {
 		targets = append(targets, m.HTTP)
 	}
-	config = regexp.MustCompile(`targets: .*`).ReplaceAllString(config, `targets: ["`+strings.Join(targets, `", "`)+`"]`)
-	config = strings.NewReplacer("15s", "1s", "alerts.yml", rules).Replace(config)
+	config = regexp.MustCompile(`targets: \["db1.*`).ReplaceAllString(config, `targets: ["`+strings.Join(targets, `", "`)+`"]`)
+	config = strings.NewReplacer("15s", "1s", "alerts.yml", rules, "app1:9379", proxy.HTTP).Replace(config)
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "config.yml"), []byte(config), 0o600))
 	log, err := os.Create(filepath.Join(dir, "log"))
@@ -205,7 +220,12 @@ func startPrometheus(t *testing.T, g *process.Group) (addr string) {
 func TestEveryPanelOfTheDashboardHasData(t *testing.T) {
 	t.Parallel()
 	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady, "--archive=" + t.TempDir()}})
-	addr := startPrometheus(t, g)
+	proxy, err := g.StartSidecar(patiently(t))
+	require.NoError(t, err)
+	t.Cleanup(proxy.Kill)
+	_, err = g.Members[0].Do("CONFIG", "SET", "metrics-keys", "jobs")
+	require.NoError(t, err)
+	addr := startPrometheus(t, g, proxy)
 	load(t, g.Public)
 	var dashboard struct {
 		Panels []struct {
@@ -214,7 +234,7 @@ func TestEveryPanelOfTheDashboardHasData(t *testing.T) {
 		}
 	}
 	_, text := monitoringFile(t, "dashboard.json")
-	text = strings.NewReplacer("$job", "diskv", "$group", ".*", "$__rate_interval", "1m").Replace(text)
+	text = strings.NewReplacer("$job", "diskv", "$group", ".*", "$proxies", ".*", "$__rate_interval", "1m").Replace(text)
 	require.NoError(t, json.Unmarshal([]byte(text), &dashboard))
 	require.NotEmpty(t, dashboard.Panels)
 	for _, panel := range dashboard.Panels {

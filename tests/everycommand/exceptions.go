@@ -20,7 +20,7 @@ var keyless = []string{
 	"debug dict-resizing", "debug error", "debug hashtable-can-abort-shrink", "debug log", "debug pause-cron", "debug protocol",
 	"debug quicklist-packed-threshold", "debug set-active-expire", "debug set-disable-deny-scripts", "debug sleep",
 	"diskv.checkarchive", "diskv.cluster", "diskv.init", "diskv.member", "diskv.members", "diskv.option", "diskv.report", "diskv.routes",
-	"diskv.slowlog", "diskv.upgrade",
+	"diskv.slowlog", "diskv.top", "diskv.upgrade",
 }
 
 // protocols are the commands by which servers talk to each other, or which copy the whole state. A reply says little about

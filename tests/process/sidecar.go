@@ -11,7 +11,7 @@ import (
 // Sidecar is a running diskvd proxy.
 type Sidecar struct {
 	*Child
-	Addr string
+	Addr, HTTP string
 }
 
 // StartSidecar starts a proxy for a plain group, and waits until it listens. The caller must end it.
@@ -21,12 +21,12 @@ func (g *Group) StartSidecar(ctx context.Context) (*Sidecar, error) {
 
 // StartSidecarOf is StartSidecar with another program than that of the members.
 func (g *Group) StartSidecarOf(ctx context.Context, binary string) (*Sidecar, error) {
-	ports, err := FreePorts(1)
+	ports, err := FreePorts(2)
 	if err != nil {
 		return nil, err
 	}
-	s := &Sidecar{Addr: ports[0]}
-	cmd := exec.Command(binary, "proxy", "--listen", s.Addr, "--members", strings.Join(g.Public, ","))
+	s := &Sidecar{Addr: ports[0], HTTP: ports[1]}
+	cmd := exec.Command(binary, "proxy", "--listen", s.Addr, "--http", s.HTTP, "--members", strings.Join(g.Public, ","))
 	s.Child, err = Spawn(cmd, filepath.Join(g.options.Dir, "proxy.log"))
 	if err != nil {
 		return nil, err

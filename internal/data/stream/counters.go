@@ -83,3 +83,23 @@ func HasOwnCounters(rows *seq.Seq) bool {
 	}
 	return false
 }
+
+// Backlog returns the number of entries, and the most that a consumer group has not received. Without a group, that is all of them.
+// It looks only at the first groups, so that its time is bounded.
+func Backlog(rows *seq.Seq) (length, backlog int64) {
+	const mostGroups = 256
+	entries, _, _ := rows.Search(HeadKey)
+	end, _, _ := rows.Search(Groups.End())
+	if end <= entries+1 {
+		return int64(entries), int64(entries)
+	}
+	leastReceived := entries
+	for _, row := range rows.Forward(entries+1, min(end, entries+1+mostGroups)) {
+		received, _, found := rows.Search(Entries.Key(ReadGroup(row).Last))
+		if found {
+			received++
+		}
+		leastReceived = min(leastReceived, received)
+	}
+	return int64(entries), int64(entries - leastReceived)
+}

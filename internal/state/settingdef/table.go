@@ -190,6 +190,8 @@ var Topics = []Topic{
 			Help: "`file` for the log instead of standard error; SIGHUP reopens it"},
 		{Name: "slow-sync", Flag: true, Scope: Start, Unit: Duration, Default: "100ms",
 			Help: "warn when the 99th percentile of fsync latency exceeds this; 0 disables the warning"},
+		{Name: "metrics-keys", Scope: Member,
+			Help: "queues whose lengths /metrics exports, such as celery,db2=queue:default"},
 		{Name: "pprof", Flag: true, Scope: Start, Unit: Switch, Default: "no",
 			Help: "serve Go profiles at /debug/pprof/; requires --http"},
 		{Name: "enable-debug-command", Flag: true, Scope: Start, Default: "local",

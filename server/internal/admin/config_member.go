@@ -14,6 +14,7 @@ import (
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/settings"
 	"diskv/server/monitor"
 )
@@ -36,6 +37,7 @@ func memberSettings() []setting {
 			get: func(s *Service) string { return anyCount.Format(s.Settings.MaxClients.Load()) },
 			set: number(1, math.MaxUint32, func(s *Service, v int64) { s.Settings.MaxClients.Store(v) })},
 		{name: clientMemory, get: func(s *Service) string { return s.recall(clientMemory, "0") }, set: setClientMemory},
+		keyList(),
 		variable("min-replicas-max-lag", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MaxLag }),
 		variable("min-replicas-to-write", anyCount, func(s *Service) *atomic.Int64 { return &s.Settings.MinReplicas }),
 		{name: "proto-max-bulk-len", get: getMaxBulk, set: parsed(kv.SizeSyntax(1<<20, math.MaxInt64), setMaxBulk)},
@@ -73,6 +75,16 @@ func oneLine(value string) (shown, wrong string) {
 		return "", "argument must not contain line breaks or other control characters"
 	}
 	return value, ""
+}
+
+// keyList returns the setting for the keys whose lengths are metrics.
+func keyList() setting {
+	s := definedText(oncall.ListSetting, func(value string) (shown, wrong string) {
+		_, wrong = oncall.ParseList(value)
+		return value, wrong
+	})
+	s.list = true
+	return s
 }
 
 // The levels of the log, and their names in Redis.

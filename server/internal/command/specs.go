@@ -77,3 +77,8 @@ var Shards = &kv.Spec{
 		{Name: "groups", Arity: 2, Flags: kv.ReadOnly, Group: "diskv", Since: "0.2.0", Complexity: "O(N)", Summary: "Says how far the groups are with the configs"},
 	},
 }
+
+// Top is DISKV.TOP.
+var Top = &kv.Spec{Name: "diskv.top", Arity: -1, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.7.0",
+	Complexity: "O(N) where N is the number of clients",
+	Syntax:     "[KEYS]", Summary: "Returns the busiest programs and keys, and with KEYS the largest prefixes and queues, as JSON."}

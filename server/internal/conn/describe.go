@@ -54,6 +54,9 @@ func (c *Conn) countRead(n int) {
 // BytesIn returns the number of bytes that have been read from the client.
 func (c *Conn) BytesIn() int64 { return c.bytesIn.Load() }
 
+// BytesOut returns the number of bytes that have been written to the client.
+func (c *Conn) BytesOut() int64 { return c.bytesOut.Load() }
+
 func (c *Conn) countWrite(n int) {
 	c.bytesOut.Add(int64(n))
 	c.pool.Traffic.Writes.Add(1)

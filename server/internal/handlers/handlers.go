@@ -7,6 +7,7 @@ package handlers
 
 import (
 	"net"
+	"sync/atomic"
 	"time"
 
 	"diskv/internal/redis/push"
@@ -18,6 +19,7 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/session"
 	"diskv/server/node"
 	"diskv/server/route"
@@ -69,6 +71,7 @@ type Conn interface {
 	LocalAddr() net.Addr
 	Buffers() (input, output int64)
 	BytesIn() int64
+	BytesOut() int64
 	Stream() *conn.Stream
 
 	Quit()
@@ -89,6 +92,8 @@ type Client struct {
 	conn     Conn
 	pipeline Pipeline
 	replies  Replies
+	counted  oncall.Traffic // the part of its traffic that package oncall has seen
+	readsTop atomic.Bool    // it has sent DISKV.TOP, and does not appear there
 }
 
 // Open returns the client of a new connection. Other clients see it until Close.
@@ -111,6 +116,7 @@ func (c *Client) EndPushes() {
 func (c *Client) Close() {
 	c.EndPushes()
 	c.member.clients.remove(c)
+	c.member.OnCall.Programs.Closed(c.traffic)
 }
 
 // stopListening ends MONITOR, tracking and all subscriptions, without confirmations.

@@ -15,6 +15,7 @@ import (
 	"diskv/server/internal/cluster"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/cursors"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/pubsub"
 	"diskv/server/internal/replicas"
 	"diskv/server/internal/tracer"
@@ -47,6 +48,7 @@ type Member struct {
 	Admin     *admin.Service
 	Monitor   *monitor.Monitor
 	Replicas  *replicas.Hub
+	OnCall    *oncall.Watcher
 
 	Users   *auth.Users
 	Denials *auth.Log

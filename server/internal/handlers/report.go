@@ -2,7 +2,6 @@ package handlers
 
 import (
 	"hash/maphash"
-	"net"
 	"slices"
 
 	"diskv/internal/anysort"
@@ -32,15 +31,13 @@ func report(c *Client, args [][]byte) {
 // Connections implements [monitor.Clients].
 func (m *Member) Connections(yield func(monitor.Origin, monitor.Usage) bool) {
 	for _, c := range m.clients.all() {
-		s := c.session.Shown()
-		if s.Member || c.session.ProvedSecret() {
+		origin, isClient := c.origin()
+		if !isClient {
 			continue
 		}
 		_, unsent := c.conn.Buffers()
-		host, _, _ := net.SplitHostPort(c.session.Addr)
-		origin := monitor.Origin{Host: host, User: s.UserName(), Name: s.Name, Library: s.LibName}
-		if !yield(origin, monitor.Usage{
-			Connections: 1, Blocked: boolInt(s.Blocked), Subscribed: boolInt(c.session.Subscribed()), UnsentBytes: unsent,
+		if !yield(monitor.Origin(origin), monitor.Usage{
+			Connections: 1, Blocked: boolInt(c.session.Shown().Blocked), Subscribed: boolInt(c.session.Subscribed()), UnsentBytes: unsent,
 		}) {
 			return
 		}

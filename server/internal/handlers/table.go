@@ -28,7 +28,7 @@ var commonHandlers = slices.Concat(connectionHandlers, clientHandlers, adminHand
 // keyValueCommands and shardmasterCommands hold all commands of the two services.
 var (
 	keyValueCommands = newTable(kv.Commands(), slices.Concat(commonHandlers, transactionHandlers, sessionHandlers, migrationHandlers, conversionHandlers, waitHandlers, blockingHandlers,
-		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers, cursorHandlers, migrateHandlers, replicaHandlers))
+		subscribeHandlers, pubsubHandlers, sentinelHandlers, hyperLogLogHandlers, cursorHandlers, migrateHandlers, replicaHandlers, topHandlers))
 	shardmasterCommands = newTable(kv.NewTable(command.Shards), slices.Concat(commonHandlers, []handler{positionHandler}))
 )
 

@@ -23,6 +23,7 @@ import (
 	"diskv/server/internal/limits"
 	"diskv/server/internal/mempool"
 	"diskv/server/internal/movewait"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/pipeline/internal/forecast"
 	"diskv/server/internal/pipeline/internal/sources"
 	"diskv/server/internal/pubsub"
@@ -116,6 +117,7 @@ type Env struct {
 	Metrics *monitor.Metrics
 	Traffic *stats.Traffic
 	Latency *stats.Latency
+	HotKeys *oncall.HotKeys
 }
 
 // Member holds what the pipelines of one member share.

@@ -23,6 +23,7 @@ import (
 	"diskv/server/internal/conn"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/movewait"
+	"diskv/server/internal/oncall"
 	"diskv/server/internal/reserve"
 	"diskv/server/internal/session"
 	"diskv/server/internal/settings"
@@ -102,7 +103,8 @@ func newWorld(t *testing.T) *world {
 		roster: auth.Roster{Users: acl.New(), Loaded: true}, shared: node.Shared{Databases: 16},
 	}
 	env := Env{
-		Node: worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
+		HotKeys: new(oncall.HotKeys),
+		Node:    worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
 		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)

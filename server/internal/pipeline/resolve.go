@@ -34,6 +34,27 @@ func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
 	r.hideRemoved(cmd)
 	r.session.Native = r.session.Native || isNative(cmd.Named) && !r.session.Relay
 	cmd.Request.Native = r.session.Native
+	if r.member.HotKeys.Picks() {
+		r.sampleKeys(cmd)
+	}
+}
+
+// sampleKeys counts the keys of a client's command. A script has its declared ones. A forwarded command has counted at its first member.
+func (r *resolver) sampleKeys(cmd *command.Command) {
+	req := &cmd.Request
+	if r.session.Forwarded || r.session.FromMember() || !r.session.LoggedIn() || cmd.Refusal != "" || !req.Keyed {
+		return
+	}
+	var keys [][]byte
+	req.Footprint(func(key []byte) { keys = append(keys, key) })
+	if keys == nil {
+		keys = req.Spec.Keys(req.Command.Args)
+	}
+	db := req.Command.DB
+	if r.session.Tx.Open && r.session.Tx.Selects {
+		db = r.session.Tx.DB
+	}
+	r.member.HotKeys.Count(int(db), keys)
 }
 
 // resolve finds a command and checks it, into the zero cmd. No later step looks at its

@@ -25,7 +25,7 @@ type Directory struct {
 	Calls Calls
 
 	link    Link
-	joined  func() // a peer has begun a stream, as after its start
+	joined  func()                // a peer has begun a stream, as after its start
 	summary atomicptr.To[summary] // nil before the first renewal
 	habits  habits
 

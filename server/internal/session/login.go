@@ -212,6 +212,9 @@ func (s *Session) forbids(cmd *command.Command) (refusal string) {
 	if cmd.Check(l.user, CheckWork).Reason == acl.Allowed {
 		return ""
 	}
+	if cmd.Spec == command.Top && s.May("info") { // as on the status page, each table then needs its own rule
+		return ""
+	}
 	s.realm.Users.Sync() // the leader may just have granted the permission
 	if d := s.Deny(cmd); d.Reason != acl.Allowed {
 		return d.Reply()

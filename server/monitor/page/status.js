@@ -242,7 +242,7 @@ function show(c) {
   followTasks(c.tasks);
   render($('tasks'), c.tasks.map(task));
   render($('groups'), c.groups.map(g => group(c, g, versions.length > 1)));
-  for (const [id, describe] of Object.entries({ totals, backups, events, slow, indexes, largest, clients, details, consensus })) render($(id), describe(c));
+  for (const [id, describe] of Object.entries({ totals, backups, events, slow, oncall, indexes, largest, clients, details, consensus })) render($(id), describe(c));
   $('main').hidden = false;
 }
 

@@ -1,0 +1,117 @@
+// Package census sums up the keys of a store for an operator: which prefixes fill the memory, and which queues are the longest.
+//
+// A [Census] takes each key once, and keeps a bounded summary. Nothing here is part of the state.
+package census
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Key describes a key without reading a value from the disk.
+type Key struct {
+	DB      int
+	Name    []byte // may alias the store
+	Type    string // as in TYPE; empty: the key does not exist
+	Memory  int64  // bytes
+	Disk    int64  // bytes of a value on disk
+	Expires bool
+
+	Queue  bool  // it is a list, a sorted set or a stream
+	Length int64 // elements of a queue, unless it is on disk
+	// Backlog is the length, or for a stream with consumer groups the largest lag of a group.
+	Backlog int64
+}
+
+// Bytes returns the size, wherever the value is.
+func (k *Key) Bytes() int64 { return k.Memory + k.Disk }
+
+// ID names a key.
+type ID struct {
+	DB   int
+	Name string
+}
+
+// Compare orders IDs by database and name.
+func (id ID) Compare(other ID) int {
+	return cmp.Or(cmp.Compare(id.DB, other.DB), strings.Compare(id.Name, other.Name))
+}
+
+// The numbers of queues that a census keeps. One on disk has no known length, so it competes by its bytes.
+const (
+	LongestQueues = 20
+	coldQueues    = 5
+)
+
+// Census is the summary of some keys. The zero value has none.
+type Census struct {
+	Keys int64
+
+	prefixes  prefixes
+	queues    map[string]*ranking // by type, so that leaderboards crowd out no list
+	coldQueue ranking
+}
+
+// Add counts a key, and keeps none of its bytes.
+func (c *Census) Add(k *Key) {
+	c.Keys++
+	c.prefixes.add(k)
+	switch {
+	case !k.Queue:
+	case k.Disk > 0:
+		c.coldQueue.add(k, k.Disk, coldQueues)
+	default:
+		c.rankingOf(k.Type).add(k, k.Backlog, LongestQueues)
+	}
+}
+
+func (c *Census) rankingOf(kind string) *ranking {
+	if c.queues == nil {
+		c.queues = make(map[string]*ranking)
+	}
+	if c.queues[kind] == nil {
+		c.queues[kind] = new(ranking)
+	}
+	return c.queues[kind]
+}
+
+// Prefixes returns the largest prefixes first. The last one of a database may be [Other].
+func (c *Census) Prefixes() []Prefix { return c.prefixes.largest() }
+
+// Queues returns the longest queues of each type, and the largest ones on disk.
+func (c *Census) Queues() []ID {
+	all := c.coldQueue.appendIDs(nil)
+	for _, r := range c.queues {
+		all = r.appendIDs(all)
+	}
+	slices.SortFunc(all, ID.Compare)
+	return all
+}
+
+// ranking holds the keys with the highest scores, the highest first.
+type ranking []ranked
+
+type ranked struct {
+	id    ID
+	score int64
+}
+
+func (r *ranking) add(k *Key, score int64, most int) {
+	at := len(*r)
+	for at > 0 && (*r)[at-1].score < score {
+		at--
+	}
+	if at == most {
+		return
+	}
+	*r = slices.Insert(*r, at, ranked{ID{k.DB, string(k.Name)}, score})
+	*r = (*r)[:min(len(*r), most)]
+}
+
+func (r *ranking) appendIDs(dst []ID) []ID {
+	for _, e := range *r {
+		dst = append(dst, e.id)
+	}
+	return dst
+}

@@ -1,0 +1,57 @@
+package kv
+
+import (
+	"diskv/internal/data/stream"
+	"diskv/internal/state/census"
+	"diskv/kv/internal/draft"
+	"diskv/kv/internal/keyspace"
+	"diskv/shard"
+)
+
+// DescribeKey describes a key for an operator, under the given name. It reads no value from the disk, and is no access to the key.
+// No command may be running. It is not meant for embedding.
+func (s *Store) DescribeKey(db int, name []byte) census.Key {
+	k := census.Key{DB: db}
+	if it, exists := s.lookUp(db, name); exists {
+		describeItem(&k, it)
+	}
+	k.Name = name
+	return k
+}
+
+func (s *Store) lookUp(db int, name []byte) (_ keyspace.Item, exists bool) {
+	if db >= len(s.space.DBs) || s.space.DBs[db].Keys == 0 {
+		return keyspace.Item{}, false
+	}
+	d := s.space.DBs[db].Shards[shard.Of(name)]
+	if d == nil {
+		return keyspace.Item{}, false
+	}
+	return d.Lookup(name)
+}
+
+// describeItem fills in all but the database.
+func describeItem(k *census.Key, it keyspace.Item) {
+	kind := it.Kind()
+	*k = census.Key{DB: k.DB, Name: it.Key(), Type: kind.String(), Memory: it.Memory(), Expires: it.Expiry() != 0}
+	k.Queue = kind == keyspace.TypeList || kind == keyspace.TypeZSet || kind == keyspace.TypeStream
+	if it.Cold() {
+		k.Disk = int64(it.ValueLen())
+		k.Memory += keyspace.StubMemory - k.Disk
+		return
+	}
+	if !k.Queue {
+		return
+	}
+	entries := it.Entries()
+	switch kind {
+	case keyspace.TypeStream:
+		k.Length, k.Backlog = stream.Backlog(&entries)
+		return
+	case keyspace.TypeZSet:
+		k.Length = int64(entries.Len() - draft.FirstRank(&entries))
+	default:
+		k.Length = int64(entries.Len())
+	}
+	k.Backlog = k.Length
+}
