@@ -2,11 +2,10 @@ package blob
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
-	"slices"
+	"path"
 	"strings"
 	"time"
 
@@ -42,7 +41,9 @@ func openBucket(location string) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s%s: %w", s3Scheme, location, err)
 	}
-	return bucket{client: client, keys: keys, name: name, listings: newListings()}.Sub(prefix), nil
+	listings := newListings()
+	listings.unsorted.Store(strings.HasSuffix(name, directoryBucket))
+	return bucket{client: client, keys: keys, name: name, listings: listings}.Sub(prefix), nil
 }
 
 func (b bucket) String() string { return strings.TrimSuffix(s3Scheme+b.name+"/"+b.prefix, "/") }
@@ -122,56 +123,27 @@ func (b bucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 }
 
 func (b bucket) List(ctx context.Context, prefix string) ([]Object, error) {
-	objects, err := b.list(ctx, prefix, minio.ListObjectsOptions{Recursive: true})
+	folder, rest := path.Split(prefix)
+	var objects []Object
+	err := b.walk(ctx, listing{folder: folder, from: rest, prefix: rest, recursive: true}, func(o Object) bool {
+		if strings.HasPrefix(o.Name, prefix) && checkName(o.Name) == nil {
+			objects = append(objects, o)
+		}
+		return !isBeyond(o.Name, prefix)
+	}, func() { objects = nil })
 	if err != nil {
 		return nil, err
 	}
-	return b.complete(ctx, prefix, objects, 0)
+	anysort.Func(objects, byName)
+	return b.complete(ctx, prefix, objects)
 }
 
-func (b bucket) First(ctx context.Context, dir string, n int) (names []string, err error) {
-	var objects []Object
-	if !b.listings.unsorted.Load() {
-		objects, err = b.list(ctx, dir+"/", minio.ListObjectsOptions{MaxKeys: max(n, 2)}) // one object shows no order
-	}
-	if err == nil && b.listings.unsorted.Load() {
-		objects, err = b.list(ctx, dir+"/", minio.ListObjectsOptions{})
-	}
-	if err == nil {
-		objects, err = b.complete(ctx, dir+"/", objects, n)
-	}
+func (b bucket) First(ctx context.Context, dir string, n int) (names []string, _ error) {
+	objects, err := b.Select(ctx, Range{Dir: dir, Limit: n})
 	for _, o := range objects {
 		names = append(names, o.Name)
 	}
 	return names, err
-}
-
-// list ends after options.MaxKeys objects, unless that is 0.
-func (b bucket) list(ctx context.Context, prefix string, options minio.ListObjectsOptions) (objects []Object, err error) {
-	options.Prefix = b.prefix + prefix
-	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
-		err = o.Err
-		if err != nil {
-			break
-		}
-		name, ok := strings.CutPrefix(o.Key, b.prefix)
-		if !ok || checkName(name) != nil {
-			continue
-		}
-		objects = append(objects, Object{name, o.Size})
-		if len(objects) == options.MaxKeys {
-			break
-		}
-	}
-	err = cmp.Or(err, ctx.Err())
-	if err != nil { // a canceled iterator may just end
-		return nil, b.explain("list", prefix, err)
-	}
-	if !slices.IsSortedFunc(objects, byName) {
-		b.listings.unsorted.Store(true)
-		anysort.Func(objects, byName)
-	}
-	return objects, nil
 }
 
 func (b bucket) Delete(ctx context.Context, name string) error {

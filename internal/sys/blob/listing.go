@@ -17,7 +17,7 @@ import (
 // Not every store behind the protocol of S3 lists as S3 does. Some list in another order than that of
 // the names, so a short page need not have the first ones. Others show a new object only after some
 // seconds, and a writer would take its own objects for lost. A bucket hides both from its user: it
-// reads whole listings once it has seen one out of order, and adds the objects that this process has
+// reads whole listings once it has seen one out of order or has been refused a start, and adds the objects that this process has
 // written. The objects of other processes remain late.
 
 // lateness is the longest time for which a listing may lack an object.
@@ -74,16 +74,12 @@ func (l *listings) lacking(root, prefix string, listed []Object) (objects []Obje
 	return objects
 }
 
-// complete adds the recent objects to a sorted listing. Unless n is 0, the listing has only the first n
-// objects directly in a directory. Somebody may have deleted an object, so a read must confirm it.
-func (b bucket) complete(ctx context.Context, prefix string, listed []Object, n int) ([]Object, error) {
+// complete adds the recent objects to a sorted listing. Somebody may have deleted an object, so a read must confirm it.
+func (b bucket) complete(ctx context.Context, prefix string, listed []Object) ([]Object, error) {
 	recent := b.listings.lacking(b.prefix, prefix, listed)
 	anysort.Func(recent, byName)
 	for _, o := range recent {
 		at, _ := slices.BinarySearchFunc(listed, o, byName)
-		if n > 0 && (at >= n || strings.Contains(o.Name[len(prefix):], "/")) {
-			continue
-		}
 		body, err := b.Get(ctx, o.Name)
 		if errors.Is(err, fs.ErrNotExist) {
 			b.listings.forget(b.prefix + o.Name)
@@ -93,9 +89,6 @@ func (b bucket) complete(ctx context.Context, prefix string, listed []Object, n 
 		}
 		_ = body.Close()
 		listed = slices.Insert(listed, at, o)
-	}
-	if n > 0 {
-		listed = listed[:min(n, len(listed))]
 	}
 	return listed, nil
 }

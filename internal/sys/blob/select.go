@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/minio/minio-go/v7"
-
 	"diskv/internal/anysort"
 	"diskv/internal/sys/vfs"
 )
@@ -98,63 +96,17 @@ func (d directory) Folders(ctx context.Context, prefix string) (names []string, 
 
 func (b bucket) Seeks() bool { return !b.listings.unsorted.Load() }
 
-const (
-	// maxPage is the most objects of one request.
-	maxPage = 1000
-	// orderProof is the number of objects that a listing reads beyond its need, to notice a store with another order.
-	orderProof = 8
-)
-
-// walk visits the objects with a prefix until visit returns false. A store that lists in another order than that of the names
-// shows them all, from the beginning. restart precedes that, if some have been visited already.
-func (b bucket) walk(ctx context.Context, prefix string, options minio.ListObjectsOptions, visit func(Object) bool, restart func()) error {
-	options.Prefix = b.prefix + prefix
-	seeks := b.Seeks()
-	if !seeks {
-		options.StartAfter = ""
-		options.MaxKeys = 0
-	}
-	last, beyond := "", 0
-	for o := range b.client.ListObjectsIter(ctx, b.name, options) {
-		if o.Err != nil {
-			return b.explain("list", prefix, o.Err)
-		}
-		if seeks && o.Key < last && !strings.HasSuffix(o.Key, "/") && !strings.HasSuffix(last, "/") { // a page has its folders last
-			b.listings.unsorted.Store(true)
-			restart()
-			return b.walk(ctx, prefix, options, visit, restart)
-		}
-		last = o.Key
-		name, ours := strings.CutPrefix(o.Key, b.prefix)
-		if beyond > 0 {
-			beyond++
-		} else if ours {
-			more := visit(Object{name, o.Size})
-			if !more && seeks {
-				beyond = 1
-			}
-		}
-		if beyond > orderProof {
-			break
-		}
-	}
-	return b.explain("list", prefix, ctx.Err()) // a canceled iterator may just end
-}
-
 func (b bucket) Select(ctx context.Context, r Range) ([]Object, error) {
 	s, dir := selection{Range: r}, r.Dir+"/"
-	var options minio.ListObjectsOptions
-	if r.After != "" {
-		options.StartAfter = b.prefix + dir + r.After
-	}
+	l := listing{folder: dir, from: r.After}
 	if r.Limit > 0 {
-		options.MaxKeys = min(r.Limit+orderProof, maxPage)
+		l.page = min(r.Limit+orderProof+2, maxPage) // the first object may be After itself
 	}
 	inRange := func(o Object) bool {
 		base, inside := strings.CutPrefix(o.Name, dir)
 		return inside && r.has(base) && !strings.Contains(base, "/") && checkName(o.Name) == nil
 	}
-	err := b.walk(ctx, dir, options, func(o Object) bool {
+	err := b.walk(ctx, l, func(o Object) bool {
 		if inRange(o) {
 			b.listings.forget(b.prefix + o.Name)
 			s.offer(o)
@@ -184,20 +136,23 @@ func (b bucket) Select(ctx context.Context, r Range) ([]Object, error) {
 
 // Folders takes one request for each folder, because not every store knows delimiters.
 func (b bucket) Folders(ctx context.Context, prefix string) (names []string, _ error) {
-	options := minio.ListObjectsOptions{MaxKeys: 1 + orderProof}
+	l := listing{from: prefix, prefix: prefix, page: 2 + orderProof}
 	for {
 		known := len(names)
-		options.Recursive = b.Seeks()
-		err := b.walk(ctx, prefix, options, func(o Object) bool {
+		l.recursive = b.Seeks()
+		err := b.walk(ctx, l, func(o Object) bool {
 			name, _, isFolder := strings.Cut(o.Name, "/")
-			if isFolder && checkName(name) == nil && !slices.Contains(names, name) {
+			if isFolder && strings.HasPrefix(name, prefix) && checkName(name) == nil && !slices.Contains(names, name) {
 				names = append(names, name)
 			}
-			return len(names) == known
+			return len(names) == known && !isBeyond(o.Name, prefix)
 		}, func() {})
 		if err != nil || len(names) == known || !b.Seeks() {
 			return anysort.Copy(names), err
 		}
-		options.StartAfter = b.prefix + names[len(names)-1] + "/\U0010ffff"
+		l.from = names[len(names)-1] + "/~" // no name of an archive begins like that
 	}
 }
+
+// isBeyond reports whether a name follows all names with a prefix.
+func isBeyond(name, prefix string) bool { return name > prefix && !strings.HasPrefix(name, prefix) }
