@@ -379,7 +379,8 @@ func (v *values) beginSnapshot() {
 func (v *values) status(reloading bool) cold.Status {
 	s := cold.Status{
 		FailedReads: v.fetcher.FailedReads, Repaired: v.fetcher.Repaired, FailedSpills: v.spills.Failures,
-		LostKeys: v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung && !reloading, Reloading: reloading,
+		MissingKeys: v.fetcher.MissingKeys(),
+		LostKeys:    v.fetcher.LostKeys(), SpillError: v.spills.Err, WritesWait: v.holdsWrites(), Hung: v.hung && !reloading, Reloading: reloading,
 		Salvaging: v.salvage != nil,
 	}
 	if v.machine != nil {

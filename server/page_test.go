@@ -210,3 +210,30 @@ func TestPprofIsOffUnlessWanted(t *testing.T) {
 		}
 	})
 }
+
+func TestANewLeaderShowsNoLagThatItDoesNotKnow(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		old := g.leader()
+		const writes = 30
+		for range writes {
+			g.Do(old, "INCR", "n")
+		}
+		g.AwaitEven()
+		g.stop(old)
+		for range 50 {
+			for i, n := range g.nodes {
+				if i == old {
+					continue
+				}
+				s, err := n.Status()
+				require.NoError(t, err)
+				if lag, known := s.LagOf(old); known {
+					require.Less(t, lag, uint64(writes))
+				}
+			}
+			time.Sleep(20 * time.Millisecond)
+		}
+	})
+}

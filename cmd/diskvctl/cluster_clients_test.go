@@ -25,7 +25,7 @@ func TestAClusterClientAtOneGroupNamesAllThatForward(t *testing.T) {
 			answered("three:1", "service:sharded option_forward:no"),
 		} {
 			groups = append(groups, probedGroup{members: []member{m}})
-			status.Groups = append(status.Groups, groupStatus{Members: []memberStatus{{Address: m.address, answers: true}}, probed: []member{m}})
+			status.Groups = append(status.Groups, statusOf(1, "member", []member{m}))
 		}
 		var planned, judged strings.Builder
 		(&app{Program: cli.Program{Err: &planned}}).warnOfClusterClients(groups...)

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/health"
 	"diskv/internal/sys/certs"
 )
 
@@ -43,10 +45,18 @@ func (a *app) withClient(ctx context.Context, f func(context.Context) error) (er
 		if errors.Is(err, client.ErrLogin) {
 			return fmt.Errorf("%w (check --tls, --user, and --password-file or DISKV_PASSWORD)", err)
 		}
-		return fmt.Errorf("%w (--addr %s)", err, a.addr)
+		return explainCrowd(fmt.Errorf("%w (--addr %s)", err, a.addr))
 	}
 	defer a.client.Close()
 	return f(ctx)
+}
+
+// explainCrowd adds the next step to the refusal of a member without a free connection. err may be nil.
+func explainCrowd(err error) error {
+	if err == nil || !strings.Contains(err.Error(), health.NoConnections) {
+		return err
+	}
+	return fmt.Errorf("%w: the member runs, but clients have taken all its connections, so name the other members in --addr too. %s", err, health.FreeConnections)
 }
 
 // connected returns the action of a command that runs within withClient.
@@ -93,5 +103,5 @@ func findMasters(members []member) ([]string, error) {
 			failure = fmt.Errorf("%s: this group has no shardmasters: it owns every shard; diskvctl cluster create changes that", m.address)
 		}
 	}
-	return nil, cmp.Or(failure, errors.New("no member knows the shardmasters: pass their addresses as --addr"))
+	return nil, cmp.Or(explainCrowd(failure), errors.New("no member knows the shardmasters: pass their addresses as --addr"))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/health"
 	"diskv/internal/redis/resp"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -29,7 +30,7 @@ func groupWith(changes ...string) *clusterStatus {
 	for i, c := range changes {
 		members = append(members, member{
 			address: fmt.Sprint("db", i), info: resp.InfoFields([]byte(strings.ReplaceAll(soundInfo+" "+c, " ", "\r\n"))),
-			asked: time.Unix(99, 0), answered: time.Unix(101, 0), place: place{id: i, state: placeVoter},
+			asked: time.Unix(99, 0), answered: time.Unix(101, 0), place: health.Place{ID: i},
 		})
 	}
 	return &clusterStatus{Groups: []groupStatus{statusOf(1, "plain", members)}}

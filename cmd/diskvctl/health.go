@@ -77,56 +77,14 @@ func (s *clusterStatus) observed() *health.Cluster {
 }
 
 func (g *groupStatus) observed(config *uint64) *health.Group {
-	out := &health.Group{
-		ID: uint64(g.Group), Name: g.name(), Serving: g.Serves, CanLose: g.CanLose, SetupError: g.setupError,
-		Leaving: g.Standing == "leaving", Behind: g.Settled != nil && config != nil && *g.Settled < *config, Ahead: g.ahead,
-	}
-	for i, m := range g.Members {
-		probed := &g.probed[i]
-		seen := &health.Member{
-			ID: m.Member, Name: fmt.Sprintf("member %d of %s at %s", m.Member, g.name(), m.Address), Address: m.Address,
-			State: m.state(), Why: m.Problem, Silent: probed.timedOut(), Progress: m.Progress,
-			Joining: m.State == placeJoining, Leaving: m.State == placeLeaving, Drained: m.Drained, New: m.isNew,
-			CertificateFault: health.CertificateFault(probed.err), Asked: probed.asked, Answered: probed.answered,
-		}
-		if m.answers {
-			seen.Facts = health.ReadInfo(probed.info)
-		}
-		for _, witness := range g.probed { // the member itself cannot know of its loss
-			if at := probed.placeAt(&witness).lostAt; at.After(seen.LostAt) {
-				seen.LostAt = at
-			}
-		}
-		if m.Role == "leader" && (out.Leader == nil || out.Leader.State != health.Leader) {
-			out.Leader = seen
-		}
-		out.Members = append(out.Members, seen)
+	out := g.seen
+	out.ID, out.Name = uint64(g.Group), g.name()
+	out.SetupError = g.setupError
+	out.Leaving = g.Standing == "leaving"
+	out.Behind = g.Settled != nil && config != nil && *g.Settled < *config
+	out.Ahead = g.ahead
+	for _, m := range out.Members {
+		m.Name = fmt.Sprintf("member %d of %s at %s", m.ID, g.name(), m.Address)
 	}
 	return out
-}
-
-func (m *memberStatus) state() health.State {
-	switch {
-	case m.hidden:
-		return health.Hidden
-	case m.Role == "unreachable":
-		return health.Down
-	case m.Role == "leaving":
-		return health.Leaving
-	case m.Role == "joining" && m.Problem == "":
-		return health.Joining
-	case m.Role == "new":
-		return health.New
-	case m.Role == "recovering" && m.stall != health.Hung: // an unreadable disk is not lost yet
-		return health.Lost
-	case m.Role == "forming":
-		return health.Forming
-	case m.stall != "":
-		return m.stall
-	case !m.Ready:
-		return health.CutOff
-	case m.Role == "leader":
-		return health.Leader
-	}
-	return health.Follower
 }

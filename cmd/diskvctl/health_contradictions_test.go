@@ -4,12 +4,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/health"
 )
 
 func TestStatusNamesAContradiction(t *testing.T) {
 	members := make([]member, 3)
 	for id := range members {
-		members[id] = member{address: "m", place: place{id: id, state: placeVoter}, info: map[string]string{"ready": "1"}}
+		members[id] = member{address: "m", place: health.Place{ID: id}, info: map[string]string{"ready": "1"}}
 	}
 	members[0].info["place2_contradiction"] = "accepted slot 9"
 	s := clusterStatus{Groups: []groupStatus{statusOf(1, "plain", members)}}

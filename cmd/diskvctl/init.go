@@ -12,6 +12,7 @@ import (
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/kube"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/health"
 	"diskv/internal/sys/pod"
 )
 
@@ -96,7 +97,7 @@ func formedByChart(address string, err error) bool {
 // allUp reports whether each member is ready, as far as diskvctl can see it.
 func allUp(members []member) bool {
 	for i := range members {
-		if !members[i].ready() && !hidden(members, i) {
+		if !members[i].ready() && assess(members).Members[i].State != health.Hidden {
 			return false
 		}
 	}

@@ -14,7 +14,6 @@ import (
 	"diskv/client"
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
-	"diskv/paxos"
 )
 
 // probeTimeout limits the wait for one member's INFO.
@@ -25,14 +24,10 @@ type member struct {
 	address string
 	err     error             // not nil: the member does not answer
 	info    map[string]string // the fields of INFO
-	place   place             // after probe, that of a voter with the position of the address as its id
+	place   health.Place      // after probe, that of a voter with the position of the address as its id
 
 	asked, answered time.Time
 }
-
-// maxSilence is the time after which a member that its leader has not heard
-// counts as cut off.
-const maxSilence = 2 * time.Second
 
 // probe asks all members for INFO, in parallel.
 func (a *app) probe(ctx context.Context, addrs []string) []member {
@@ -45,7 +40,7 @@ func (a *app) probe(ctx context.Context, addrs []string) []member {
 			asked := time.Now()
 			v, err := a.client.Ask(ctx, addr, "INFO")
 			out[i] = member{address: addr, err: err, info: resp.InfoFields(v.Str), asked: asked, answered: time.Now()}
-			out[i].place = place{id: i, address: addr, state: placeVoter}
+			out[i].place = health.Place{ID: i, Address: addr}
 		})
 	}
 	asking.Wait()
@@ -104,11 +99,11 @@ func (m *member) role() string {
 	switch {
 	case m.err != nil && strings.Contains(m.err.Error(), "LOADING this member lost its disk"):
 		role = "recovering" // it refuses every login
-	case m.err != nil && (m.place.state != placeJoining || !strings.Contains(m.err.Error(), "LOADING")):
+	case m.err != nil && (!m.place.Joining || !strings.Contains(m.err.Error(), "LOADING")):
 		return "unreachable"
 	}
-	if m.place.state == placeJoining || m.place.state == placeLeaving && role != "leader" {
-		return m.place.state
+	if m.place.Joining || m.place.Leaving && role != "leader" {
+		return stateOfPlace(m.place)
 	}
 	return role
 }
@@ -134,23 +129,33 @@ func (m *member) attribute(field, name string) string {
 	return value
 }
 
-// silence returns the time since this member, a leader, last heard from another one.
-func (m *member) silence(other int) time.Duration {
-	d, _ := time.ParseDuration(m.attribute(fmt.Sprint("member", other), "silent_ms") + "ms")
-	return d
+// assess lets package health decide on the members of a group. The result has them in the same order.
+func assess(members []member) *health.Group {
+	g := new(health.Group)
+	for i := range members {
+		g.Members = append(g.Members, members[i].observed())
+	}
+	g.Assess(health.Outside)
+	return g
 }
 
-// hidden reports whether diskvctl cannot reach member i of a group, although a ready member is
-// connected to it. That is the view through a tunnel. Beside a reachable majority, a silent
-// member has more likely just failed.
-func hidden(members []member, i int) bool {
-	_, answers := errors.AsType[client.ErrorReply](members[i].err)
-	silent := members[i].role() == "unreachable" && !answers && readyCount(voters(members)) < paxos.Quorum(len(voters(members)))
-	silent = silent && health.CertificateFault(members[i].err) == ""
-	return (silent || errors.Is(members[i].err, client.ErrOtherCluster)) && slices.ContainsFunc(members, func(m member) bool {
-		peer := fmt.Sprint("peer", members[i].place.id)
-		return m.ready() && m.attribute(peer, "connected") == "1" && m.attribute(peer, "receiving") == "1"
-	})
+// observed describes the member to package health.
+func (m *member) observed() *health.Member {
+	seen := m.place.Member()
+	seen.Address = m.address
+	seen.Asked, seen.Answered = m.asked, m.answered
+	if m.err == nil {
+		seen.Facts = health.ReadInfo(m.info)
+		return seen
+	}
+	seen.Why = m.failure()
+	seen.Silent = m.timedOut()
+	seen.Foreign = errors.Is(m.err, client.ErrOtherCluster)
+	seen.CertificateFault = health.CertificateFault(m.err)
+	if _, refuses := errors.AsType[client.ErrorReply](m.err); refuses || m.role() != "unreachable" {
+		seen.Refusal = m.err.Error()
+	}
+	return seen
 }
 
 // readyCount returns the number of ready members.

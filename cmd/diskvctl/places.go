@@ -3,57 +3,46 @@ package main
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"diskv/internal/health"
-	"diskv/paxos"
 )
 
-// place is the part of a member in its group. The ids of a group may have holes.
-type place struct {
-	id       int
-	address  string
-	state    string // one of those below
-	priority int
-	drained  bool
-	isNew    bool      // its machine has yet to vote for the first time
-	lostAt   time.Time // of a lost disk within the last day, or zero
-}
-
-// The states of a place. Only voters count.
+// The states of a place in JSON. Only voters count.
 const (
 	placeVoter   = "voter"
 	placeJoining = "joining"
 	placeLeaving = "leaving"
 )
 
-// places returns all members of the group, as this member knows them. For itself it has the
-// address at which diskvctl has reached it.
-func (m *member) places() (all []place) {
-	for id := range paxos.MaxReplicas {
-		field := fmt.Sprint("place", id)
-		p := place{
-			id: id, address: m.attribute(field, "address"), state: m.attribute(field, "state"), priority: int(m.count(field, "priority")),
-			drained: m.attribute(field, "drained") == "1", isNew: m.attribute(field, "new") == "1",
-		}
-		if at := m.count(field, "disk_lost_at"); at > 0 {
-			p.lostAt = time.Unix(at, 0)
-		}
-		if m.info["membership"] == "" && uint64(id) < m.number("members") { // release 0.1
-			p.address, p.state = m.attribute(fmt.Sprint("peer", id), "address"), placeVoter
-		}
-		if uint64(id) == m.number("member") {
-			p.address = m.address
-		}
-		if p.state != "" && p.address != "" {
-			all = append(all, p)
+func stateOfPlace(p health.Place) string {
+	switch {
+	case p.Joining:
+		return placeJoining
+	case p.Leaving:
+		return placeLeaving
+	}
+	return placeVoter
+}
+
+// standing returns what the member says about its group, or nil without an answer. For itself it has the address at which
+// diskvctl has reached it.
+func (m *member) standing() *health.Standing {
+	if m.err != nil {
+		return nil
+	}
+	s := health.ReadStanding(m.info)
+	for i := range s.Places {
+		if s.Places[i].ID == s.ID {
+			s.Places[i].Address = m.address
 		}
 	}
-	return all
+	return &s
 }
+
+// places returns all members of the group, as this member knows them.
+func (m *member) places() []health.Place { return (&health.Survey{Own: m.standing()}).Places() }
 
 // count is [member.attribute] for a number. It returns 0 if that is missing.
 func (m *member) count(field, name string) int64 {
@@ -64,49 +53,37 @@ func (m *member) count(field, name string) int64 {
 // peers returns the addresses of the voters, in the order of their ids.
 func (m *member) peers() (addrs []string) {
 	for _, p := range m.places() {
-		if p.state == placeVoter {
-			addrs = append(addrs, p.address)
+		if stateOfPlace(p) == placeVoter {
+			addrs = append(addrs, p.Address)
 		}
 	}
 	return addrs
 }
 
-// probeGroup asks all members of m's group for INFO. If one of them knows a later change of the
-// members, that one decides who they are.
+// probeGroup asks all members of m's group for INFO, m again too.
 func (a *app) probeGroup(ctx context.Context, m member) []member {
-	places := m.places()
-	addrs := make([]string, len(places))
-	for i, p := range places {
-		addrs[i] = p.address
-	}
-	members := a.probe(ctx, addrs)
-	if later, found := latest(members, m.number("group")); found && later.number("membership") > m.number("membership") {
-		return a.probeGroup(ctx, later)
-	}
-	for i := range members {
-		members[i].place = places[i]
-	}
-	return members
+	return a.survey(ctx, &health.Survey{Group: m.number("group"), Own: m.standing()})
 }
 
-// probeListed is probeGroup for addresses from a config or a flag. These lack ids and joining
-// members, so they suffice only until the first change of the members.
+// probeListed is probeGroup for addresses from a config or a flag.
 func (a *app) probeListed(ctx context.Context, group uint64, addrs []string) []member {
-	members := a.probe(ctx, addrs)
-	if m, found := latest(members, group); found && m.number("membership") > 0 {
-		return a.probeGroup(ctx, m)
-	}
-	return members
+	return a.survey(ctx, &health.Survey{Group: group, Listed: addrs})
 }
 
-// placeAt returns the place of a member as another one knows it.
-func (m *member) placeAt(other *member) place {
-	for _, p := range other.places() {
-		if p.id == m.place.id {
-			return p
+func (a *app) survey(ctx context.Context, s *health.Survey) (members []member) {
+	answers := make(map[string]member)
+	for addrs := s.Unasked(); len(addrs) > 0; addrs = s.Unasked() {
+		for _, m := range a.probe(ctx, addrs) {
+			answers[m.address] = m
+			s.Take(m.address, m.standing())
 		}
 	}
-	return place{}
+	for _, place := range s.Places() {
+		m := answers[place.Address]
+		m.place = place
+		members = append(members, m)
+	}
+	return members
 }
 
 // latest returns the answering member of a group that knows the latest change of its members.
@@ -120,21 +97,5 @@ func latest(members []member, group uint64) (m member, found bool) {
 
 // voters returns the members that count.
 func voters(members []member) []member {
-	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return m.place.state != placeVoter })
-}
-
-// catchUpOf describes the progress of a member that copies the data, as its leader sees it.
-// It is empty if no leader hears the member.
-func catchUpOf(members []member, id int) string {
-	for _, l := range members {
-		field := fmt.Sprint("member", id)
-		if l.role() != "leader" || l.attribute(field, "held") == "" || l.silence(id) > maxSilence {
-			continue
-		}
-		if size := l.count(field, "snapshot_bytes"); size > 0 {
-			return health.Copy{Bytes: l.count(field, "snapshot_sent"), Total: size, Throughput: l.count(field, "snapshot_bytes_per_second")}.String()
-		}
-		return fmt.Sprintf("copies the log: slot %d of %d", l.count(field, "held"), l.number("slot_last"))
-	}
-	return ""
+	return slices.DeleteFunc(slices.Clone(members), func(m member) bool { return stateOfPlace(m.place) != placeVoter })
 }

@@ -19,10 +19,10 @@ func changedGroup(leader string, others map[int]string) *clusterStatus {
 	first := member{address: "db1", info: info("member:1 membership:7 ready:1 consensus_role:leader slot_last:90 place1:state=voter " + leader)}
 	var members []member
 	for _, p := range first.places() {
-		m := member{address: p.address, place: p, info: info("ready:1 consensus_role:follower leader:1 " + others[p.id])}
-		if text, fails := strings.CutPrefix(others[p.id], "!"); fails {
+		m := member{address: p.Address, place: p, info: info("ready:1 consensus_role:follower leader:1 " + others[p.ID])}
+		if text, fails := strings.CutPrefix(others[p.ID], "!"); fails {
 			m.err, m.info = errors.New(text), nil
-		} else if p.id == 1 {
+		} else if p.ID == 1 {
 			m.info = first.info
 		}
 		members = append(members, m)

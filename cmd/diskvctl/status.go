@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -45,9 +44,10 @@ type groupStatus struct {
 	Migration *migrationStatus `json:"migration,omitempty"`
 	Replicas  []replicaStatus  `json:"replicas,omitempty"`
 
-	probed     []member // the sources of Members
-	setupError string   // why its leader has not shown its users and settings
-	ahead      bool     // of the shardmasters
+	probed     []member      // the sources of Members
+	seen       *health.Group // in the same order
+	setupError string        // why its leader has not shown its users and settings
+	ahead      bool          // of the shardmasters
 }
 
 // memberStatus describes one member.
@@ -69,10 +69,7 @@ type memberStatus struct {
 	// Concerns are faults of its files, its options, its memory or its access to the archive.
 	Concerns []string `json:"concerns,omitempty"`
 
-	stall   health.State // why it does not count although it runs; empty: none
-	isNew   bool         // its machine has yet to vote for the first time
-	answers bool         // the numbers are known
-	hidden  bool         // diskvctl cannot reach it, but its group can
+	answers bool // the numbers are known
 }
 
 func (a *app) status() *cobra.Command {
@@ -167,85 +164,37 @@ func (a *app) addDrained(ctx context.Context, s *clusterStatus, m member) {
 
 // statusOf describes a group from the INFO of its members.
 func statusOf(id shard.GroupID, standing string, members []member) groupStatus {
-	g := groupStatus{Group: id, Standing: standing, Members: []memberStatus{}, probed: members}
+	seen := assess(members)
+	g := groupStatus{Group: id, Standing: standing, Serves: seen.Serving, CanLose: seen.CanLose, Members: []memberStatus{}, probed: members, seen: seen}
 	commit := uint64(0)
 	for i := range members {
 		commit = max(commit, members[i].number("slot_commit"))
 	}
-	var leader *health.Facts
-	if i := slices.IndexFunc(members, func(m member) bool { return m.role() == "leader" }); i >= 0 {
-		leader = health.ReadInfo(members[i].info)
-	}
-	var ready []*health.Facts
-	leads, onlyVoting := false, 0
-	for i, m := range members {
-		ms := memberStatus{
-			Member: m.place.id, Address: m.address, Role: m.role(), Ready: m.ready(), Epoch: m.number("epoch"),
-			Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1", answers: m.err == nil,
-			State: m.place.state, Priority: m.place.priority, Drained: m.place.drained,
-		}
-		ms.Lag = commit - min(commit, ms.Slot)
-		leads = leads || ms.Role == "leader"
-		switch {
-		case m.err != nil:
-			ms.Problem = m.failure()
-			ms.Lag = 0
-			ms.hidden = hidden(members, i)
-		case !ms.Ready:
-			ms.Problem = m.info["not_ready_because"]
-		default:
-			ms.Problem = unheard(members, i)
-			ms.Ready = ms.Problem == ""
-		}
-		if stall := health.Stall(ms.Member, health.ReadInfo(m.info), leader); stall == health.Hung || stall != "" && ms.Ready {
-			ms.stall = stall
-			ms.Ready = false
-			ms.Problem = "" // its finding is the better description
-		}
-		if ms.Ready && ms.State == placeVoter {
-			ready = append(ready, health.ReadInfo(m.info))
-		} else if ms.State == placeVoter && health.VotesWithoutState(ms.Member, health.ReadInfo(m.info), leader) && unheard(members, i) == "" {
-			onlyVoting++
-		}
-		ms.isNew = slices.ContainsFunc(members, func(l member) bool { return l.role() == "leader" && m.placeAt(&l).isNew })
-		if ms.Role == "recovering" && ms.isNew {
-			ms.Role = "new"
-		}
-		if slices.Contains([]string{"joining", "new", "recovering"}, ms.Role) || ms.stall == health.Behind {
-			ms.Progress = catchUpOf(members, ms.Member)
-		}
-		if ms.Progress != "" {
-			ms.Problem = "" // its progress is the better description
+	for i := range members {
+		ms := statusOfMember(&members[i], seen.Members[i])
+		if ms.answers {
+			ms.Lag = commit - min(commit, ms.Slot)
 		}
 		g.Members = append(g.Members, ms)
 	}
-	needed := paxos.Quorum(len(voters(members)))
-	g.Serves = leads && len(ready) > 0 && len(ready)+onlyVoting >= needed
-	g.CanLose = health.CanLose(ready, needed)
 	g.examineArchive()
 	g.examineEncryption()
 	g.examineReplication()
 	return g
 }
 
-// unheard explains why a follower does not count: the leader does not hear it,
-// so it has no part in choosing entries. It returns "" if the leader hears it.
-func unheard(members []member, i int) string {
-	for at, l := range members {
-		if at == i || l.role() != "leader" || !l.ready() {
-			continue
-		}
-		silence := l.silence(members[i].place.id)
-		if silence <= maxSilence {
-			continue
-		}
-		text := fmt.Sprintf("the leader, member %d, has not heard from it for %v", l.place.id, silence.Round(time.Second))
-		if problem := members[i].info[fmt.Sprintf("peer%d_problem", l.place.id)]; problem != "" {
-			text += ": " + problem
-		}
-		return text
+func statusOfMember(m *member, seen *health.Member) memberStatus {
+	working := []health.State{health.Leader, health.Follower, health.Joining, health.Leaving}
+	ms := memberStatus{
+		Member: m.place.ID, Address: m.address, Role: m.role(), Ready: m.ready() && slices.Contains(working, seen.State) && seen.Why == "",
+		Epoch: m.number("epoch"), Slot: m.number("slot_applied"), DiskLow: m.info["disk_low"] == "1", Problem: seen.Why,
+		State: stateOfPlace(m.place), Priority: m.place.Priority, Drained: m.place.Drained, Progress: seen.Progress,
+		answers: m.err == nil,
 	}
-	return ""
+	if ms.Role == "recovering" && seen.State == health.New {
+		ms.Role = "new"
+	}
+	return ms
 }
 
 func (a *app) printStatus(s *clusterStatus) {
@@ -331,7 +280,7 @@ func (g *groupStatus) headline(config *uint64) string {
 	switch {
 	case g.Serves:
 		parts = append(parts, "up", fmt.Sprintf("can lose %d more", g.CanLose))
-	case slices.ContainsFunc(g.Members, func(m memberStatus) bool { return m.hidden }):
+	case slices.ContainsFunc(g.seen.Members, func(m *health.Member) bool { return m.State == health.Hidden || m.State == health.Crowded }):
 		parts = append(parts, "state unknown from this machine")
 	default:
 		parts = append(parts, "DOWN")

@@ -75,11 +75,11 @@ func replicasOf(m *member) (all []replicaStatus) {
 			fields[name] = value
 		}
 		if lag, _ := strconv.ParseInt(fields["behind"], 10, 64); fields["port"] != "0" {
-			all = append(all, replicaStatus{net.JoinHostPort(fields["ip"], fields["port"]), m.place.id, fields["state"] != "online", lag, ""})
+			all = append(all, replicaStatus{net.JoinHostPort(fields["ip"], fields["port"]), m.place.ID, fields["state"] != "online", lag, ""})
 		}
 	}
 	if address := m.info["feed_refused_replica"]; address != "" {
-		all = append(all, replicaStatus{Address: address, Member: m.place.id, Refusal: m.info["feed_refusal"]})
+		all = append(all, replicaStatus{Address: address, Member: m.place.ID, Refusal: m.info["feed_refusal"]})
 	}
 	return all
 }

@@ -68,7 +68,7 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 	s := upgradeStatus{Level: best.info["feature_level"], Next: best.info["feature_level_next"], Wait: wait.Seconds()}
 	var rows [][]string
 	for _, m := range members {
-		i := m.place.id
+		i := m.place.ID
 		r := memberRelease{i, m.address, cmp.Or(m.info["diskv_version"], "unreachable"), best.info[fmt.Sprintf("member%d_supports", i)]}
 		s.Members = append(s.Members, r)
 		rows = append(rows, []string{fmt.Sprint("  ", i), r.Address, r.Release, r.Supports})

@@ -20,6 +20,8 @@ type Facts struct {
 	HasLeader     bool
 	Detached      bool // the shardmasters have yet to confirm the group's shards
 
+	Standing Standing
+
 	Shardmaster         bool
 	PasswordFileIgnored bool // the default user lacks its password
 
@@ -127,9 +129,13 @@ type Move struct {
 var Sections = []string{"server", "clients", "memory", "persistence", "replication", "diskv"}
 
 // ReadInfo returns the facts in the fields of INFO, of any release.
-func ReadInfo(fields map[string]string) *Facts { return (&reader{fields: fields}).facts() }
+func ReadInfo(fields map[string]string) *Facts {
+	f := (&reader{fields: fields}).facts()
+	f.Standing = ReadStanding(fields)
+	return f
+}
 
-// Relevant returns the fields of INFO that [ReadInfo] reads. Members send them to each other for the status page.
+// Relevant returns the fields of INFO that [ReadInfo] reads, apart from the standing. Members send them to each other for the status page.
 func Relevant(fields map[string]string) map[string]string {
 	r := reader{fields, make(map[string]string)}
 	r.facts()

@@ -4,7 +4,7 @@
 // rules of its own, each would pass faults that another one knows, and diskvctl status is the gate of every
 // upgrade step. So these observers only collect facts and show findings, and all rules and limits are here.
 //
-// An observer describes whom it can reach as a [Cluster]. What a member says about itself always comes from its
+// An observer finds the members with a [Survey], and describes whom it can reach as a [Cluster]. [Group.Assess] decides their states. What a member says about itself always comes from its
 // INFO, through [ReadInfo]. So a new rule needs a field there, a [Kind] and a few lines, and all four show it.
 package health
 
@@ -91,6 +91,7 @@ func Judge(c *Cluster) []*Finding {
 	var all []*Finding
 	for _, g := range c.Groups {
 		j := judge{Group: g}
+		j.crowds()
 		j.ownFacts()
 		if g.Serving {
 			j.votes()

@@ -70,6 +70,7 @@ var (
 	indexesPaused    = Kind{"indexes_paused", CheckMemory, Fault, Degraded}
 
 	commandsOverLimit  = Kind{"commands_over_limit", CheckLimits, Warning, Degraded}
+	connectionsFull    = Kind{"connections_full", CheckLimits, Fault, Degraded}
 	clientsNearLimit   = Kind{"clients_near_limit", CheckLimits, Warning, Healthy}
 	fewOpenFiles       = Kind{"few_open_files", CheckLimits, Advice, Healthy}
 	certificateExpires = Kind{"certificate_expires", CheckCertificate, Warning, Degraded}

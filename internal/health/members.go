@@ -27,7 +27,7 @@ func (j *judge) votes() {
 	for _, m := range j.those((*Member).counts) {
 		copies := cmp.Or(m.Progress, "does not vote until it has copied the data")
 		switch {
-		case m.active():
+		case m.active(), m.State == Crowded:
 		case m.Facts != nil && m.Facts.Values.Reloading && !m.obstructed():
 			j.explain(m, missing, "waits for a damaged value, or for a copy of the data", "Wait: it recovers by itself. "+stopNobody)
 		case m.State == Behind, m.obstructed(), m.Facts.LacksValue(): // it has its own finding
@@ -142,6 +142,8 @@ func (j *judge) outage() {
 		if forming[0].inPod() {
 			f.Next = podsUnformed(forming[0]) + f.Next
 		}
+	case j.damageBlocksCopies():
+		j.blockedByDamage()
 	case len(down) > 0: // they may have the newest data, so they come before the last resort
 		does, do := absence(down...)
 		text := j.subject(down, does, do)
@@ -161,7 +163,7 @@ func (j *judge) outage() {
 		j.find(groupDown, m.Name+" waits: "+m.Why, "If this lasts, check --dir and --peers of the members, and read their logs.")
 	case len(j.having((*Facts).salvages)) > 0:
 		j.stoppedByLostValue()
-	case len(j.inState(Hung)) > 0: // their findings have the cause
+	case len(j.inState(Hung)) > 0, len(j.inState(Crowded)) > 0: // their findings have the cause
 	case j.Leader != nil && slices.ContainsFunc(j.Members, (*Member).awaitsValue):
 		j.stalledByValues()
 	case led:

@@ -56,8 +56,9 @@ const (
 	Joining  State = "joining" // catches up, and does not count yet
 	New      State = "new"     // catches up in the place of a replaced machine
 	Leaving  State = "leaving"
-	Forming  State = "empty"  // empty or restored, it waits for its group to form
-	Hidden   State = "hidden" // its group can reach it, but the observer cannot
+	Forming  State = "empty"   // empty or restored, it waits for its group to form
+	Hidden   State = "hidden"  // its group can reach it, but the observer cannot
+	Crowded  State = "crowded" // runs, but has no connection left for the observer
 	Down     State = "down"
 )
 
@@ -69,8 +70,12 @@ type Member struct {
 	Dir     string // empty: unknown
 	State   State
 	Why     string // the reason why it gives no answer, or is not ready
-	Silent  bool   // the question has timed out, so the member may still run
+	Votes   bool   // it counts toward a majority now
 
+	// Without facts.
+	Silent           bool   // the question has timed out, so the member may still run
+	Refusal          string // its error reply
+	Foreign          bool   // a member of another cluster has answered
 	CertificateFault string // why the observer does not trust a member that it takes for Down
 
 	Joining, Leaving, Drained bool

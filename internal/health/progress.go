@@ -148,7 +148,7 @@ func (j *judge) permits() {
 func (j *judge) laggards(leader *Member) {
 	p := &leader.Facts.Progress
 	for _, id := range anysort.Keys(p.CopyProblems) {
-		if m := j.member(id); !m.obstructed() {
+		if m := j.member(id); !m.obstructed() && !j.damageBlocksCopies() {
 			j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
 				"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
 		}

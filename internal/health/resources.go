@@ -114,8 +114,12 @@ func (j *judge) lowDisks() {
 
 // memory compares the data of the group with its limit.
 func (j *judge) memory(newest *Facts) {
-	next := "Delete keys, raise maxmemory, or restart the members one after the other with more --max-memory." + newest.diskAdvice()
 	m := &newest.Memory
+	raise := "restart the members one after the other with more --max-memory"
+	if m.Cap != 0 && m.Cap < newest.capacity(m.Room) {
+		raise = fmt.Sprintf("raise maxmemory with CONFIG SET, up to %d", newest.capacity(m.Room))
+	}
+	next := "Delete keys, or " + raise + ". diskvctl top shows what fills the memory." + newest.diskAdvice()
 	manyScripts := m.Limit > 0 && m.Scripts > m.Limit/notableScripts
 	whenFull := next
 	if manyScripts { // only the first finding gives the next step

@@ -1,10 +1,12 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/internal/state/sizing"
 )
 
@@ -13,12 +15,14 @@ type Values struct {
 	On       bool
 	Sparable int64 // the part of the data that does not count toward the data limit with the setting
 
-	Damage     string // of a file that is not replaced yet
-	LostKeys   string // quoted
-	SpillError string
-	Hung       bool
-	Reloading  bool // its log needs a damaged value that the others have changed, so it waits for a copy
-	Salvaging  bool // its log needs a lost value, so it repairs the other values, and then exits
+	Damage   string // of a file that is not replaced yet
+	LostKeys string // quoted
+	// MissingKeys are like LostKeys, but some of the members that lack their values are only behind.
+	MissingKeys string
+	SpillError  string
+	Hung        bool
+	Reloading   bool // its log needs a damaged value that the others have changed, so it waits for a copy
+	Salvaging   bool // its log needs a lost value, so it repairs the other values, and then exits
 
 	AcceptsBacklog bool // it is Reloading, and has the memory to vote for further entries
 }
@@ -30,7 +34,8 @@ func (r *reader) values() Values {
 	return Values{
 		On: r.flag("values_on_disk"), Sparable: r.number("values_sparable_bytes"),
 		Damage: r.text("values_damage"), LostKeys: r.text("values_lost_keys"), SpillError: r.text("values_spill_error"), Hung: r.flag("values_hung"),
-		Reloading: r.flag("values_reloading"), Salvaging: r.flag("values_salvaging"), AcceptsBacklog: r.flag("values_accepts_backlog"),
+		MissingKeys: r.text("values_missing_keys"),
+		Reloading:   r.flag("values_reloading"), Salvaging: r.flag("values_salvaging"), AcceptsBacklog: r.flag("values_accepts_backlog"),
 	}
 }
 
@@ -84,7 +89,7 @@ func (m *Member) awaitsValue() bool {
 	if m.Facts == nil || !m.counts() {
 		return false
 	}
-	return m.Facts.LacksValue() || m.Facts.Values.Damage != "" && (m.State == CutOff || m.State == Behind)
+	return m.Facts.LacksValue() || m.Facts.Values.Damage != "" && (m.State == CutOff || m.State == Behind || m.State == Waiting)
 }
 
 // LacksValue reports whether a member executes nothing until it gets a damaged value, or a copy of the data. f may be nil.
@@ -136,6 +141,36 @@ func (j *judge) stalledByValues() {
 	j.find(groupDown, waiting+", so writes wait until a majority has caught up", next)
 }
 
+// damageBlocksCopies reports whether the group is down, and the members that it needs get no copy from its damaged leader.
+func (j *judge) damageBlocksCopies() bool {
+	leader := j.leaderFacts()
+	if j.Serving || leader == nil || leader.Values.Damage == "" {
+		return false
+	}
+	return slices.ContainsFunc(j.Members, func(m *Member) bool { return leader.Progress.CopyProblems[m.ID] == cold.UnreadableSource })
+}
+
+// blockedByDamage explains such a group. Dropping the values is the last resort, and needs the answer of every member.
+func (j *judge) blockedByDamage() {
+	v := &j.Leader.Facts.Values
+	f := j.find(groupDown, j.Leader.Name+" has damaged values, so the members that a majority needs get no copy of the data", "")
+	f.Detail = v.Damage
+	absent := j.those(func(m *Member) bool { return m.Facts == nil && !m.loads() || !j.hears(m) })
+	switch keys := cmp.Or(v.MissingKeys, v.LostKeys); {
+	case len(absent) > 0:
+		f.Next = "Start diskvd at " + List(absent, func(m *Member) string { return m.Address }) +
+			", which may have these values. If it runs there, check the network. Keep the other members running."
+	case keys == "":
+		f.Next = "Keep all members running, and run diskvctl status again in a minute: the leader asks the others for these values. Check the disk of " + j.Leader.place() + "."
+	default:
+		f.Text = "no member of " + j.Name + " has some values intact, so the members that a majority needs get no copy of the data"
+		f.Detail = keys
+		f.Next = "Every member has answered. Restore a backup, or stop the group, and begin a new one without these keys, with " +
+			"diskvlog recover --force-new-group --drop-damaged-values: see " + lostMajorityPage + ". " +
+			"Run diskvlog survivor at every member first, because the quarantine of a lost disk may have the values."
+	}
+}
+
 // freeSnapshot returns a further step for a member with a failing disk, whose snapshot may be the only way past a damaged value.
 func (j *judge) freeSnapshot() string {
 	if j.Serving || !slices.ContainsFunc(j.Members, (*Member).awaitsValue) {
@@ -150,9 +185,10 @@ func (j *judge) values(m *Member) {
 	v := &m.Facts.Values
 	checkDisk := "Check the disk of " + m.place() + "."
 	switch {
-	case v.LostKeys != "":
+	case v.LostKeys != "" && !j.damageBlocksCopies(): // SET and DEL need a majority
 		j.findAt(m, valuesLost, "has damaged values that no other member has supplied, so reads of their keys fail",
 			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+checkDisk).Detail = v.LostKeys
+	case v.Damage != "" && m == j.Leader && j.damageBlocksCopies(): // the outage names it
 	case v.Damage != "":
 		j.findAt(m, valuesDamaged, "has a damaged value file", "It replaces the file by itself. "+checkDisk).Detail = v.Damage
 	}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"diskv/internal/health"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
-	"diskv/paxos"
 )
 
 // cluster is the state of all groups. It follows from the reports alone, so all members show the
@@ -50,6 +50,7 @@ type group struct {
 	Replicas       []reportReplica  `json:"replicas"`
 	Members        []*member        `json:"members"`
 
+	seen   *health.Group
 	own    bool          // the gathering member belongs to it
 	leader *member       // nil: none
 	newest *memberReport // of the leader, or else with the highest slot; nil: nobody answers
@@ -78,7 +79,7 @@ type member struct {
 	CertificateFault string `json:"certificate_fault,omitempty"` // of a member that runs, but gives no answer
 
 	report *memberReport // nil: no answer
-	facts  *health.Facts // of that report
+	seen   *health.Member
 }
 
 // cluster evaluates the answers.
@@ -121,43 +122,15 @@ func (s *survey) group(listed roster) *group {
 		g.Name = fmt.Sprintf("group %d", g.ID)
 		memberName = "member %d of " + g.Name
 	}
+	g.seen = &health.Group{ID: g.ID, Name: g.Name, Leaving: g.Leaving}
 	for _, place := range listed.members {
-		a := s.answerOf(g.ID, place.Member, place.Address)
-		m := &member{Index: place.Member, Name: fmt.Sprintf(memberName, place.Member), Address: place.Address, placement: place.placement}
-		switch r := a.report; {
-		case r == nil:
-			m.Cause = cause(a.err)
-			m.CertificateFault = shorten(health.CertificateFault(a.err))
-		case !listed.changed && len(r.Members) != len(listed.members):
-			m.Cause = "the process there has other --peers"
-		default:
-			m.report = r
-			m.facts = r.facts()
-			m.Version = r.Version
-			m.Uptime = r.Uptime
-			m.Usage = r.Usage
-			m.load, m.reportProcess = r.load, r.Process
-			m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, m.facts.LacksSpace()
-		}
+		m := s.member(listed, place)
+		m.Name = fmt.Sprintf(memberName, place.ID)
+		m.seen.Name = m.Name
 		g.Members = append(g.Members, m)
+		g.seen.Members = append(g.seen.Members, m.seen)
 	}
-	g.findLeader()
-	var voting []*health.Facts
-	for _, m := range g.Members {
-		g.classify(m)
-		if m.counts() {
-			g.Voters++
-		}
-		if m.Votes {
-			g.Voting++
-			voting = append(voting, m.facts)
-		}
-	}
-	g.Needed = paxos.Quorum(g.Voters)
-	g.Serving = g.leader != nil && g.Voting > 0 && g.Voting+len(g.those(g.onlyVotes)) >= g.Needed
-	if g.Serving {
-		g.CanLose = health.CanLose(voting, g.Needed)
-	}
+	g.assess()
 	if g.leader != nil {
 		g.ArchiveCommand = "diskvctl --addr " + input.ShellWord(g.leader.Address) + " option set archive LOCATION"
 	}
@@ -212,87 +185,64 @@ func (g *group) those(passes func(*member) bool) []*member {
 	return slices.DeleteFunc(slices.Clone(g.Members), func(m *member) bool { return !passes(m) })
 }
 
-// findLeader takes the leader with the most followers. A deposed one may still claim the role.
-func (g *group) findLeader() {
-	followers := make(map[*member]int)
-	for m := range g.answering {
-		if g.newest == nil || m.report.Slots.Applied > g.newest.Slots.Applied {
+// member describes the member in a place.
+func (s *survey) member(listed roster, place health.Place) *member {
+	m := &member{Index: place.ID, Address: place.Address, seen: place.Member()}
+	m.placement = placement{Joining: place.Joining, Leaving: place.Leaving, Drained: place.Drained, Priority: place.Priority}
+	a := s.answerOf(listed.Group, place.ID, place.Address)
+	switch r := a.report; {
+	case r == nil:
+		m.Cause = cause(a.err)
+		m.CertificateFault = shorten(health.CertificateFault(a.err))
+		m.seen.CertificateFault = m.CertificateFault
+		if strings.Contains(fmt.Sprint(a.err), health.NoConnections) {
+			m.seen.Refusal = health.NoConnections
+		}
+	case !listed.changed && len(r.Members) != len(listed.members):
+		m.Cause = "the process there has other --peers"
+	default:
+		m.report = r
+		m.seen.Facts = r.facts()
+		m.seen.Dir = r.Disk.Dir
+		m.Version = r.Version
+		m.Uptime = r.Uptime
+		m.Usage = r.Usage
+		m.load, m.reportProcess = r.load, r.Process
+		m.FreeBytes, m.LowDisk = r.Disk.FreeBytes, m.seen.Facts.LacksSpace()
+	}
+	return m
+}
+
+// assess takes the states of the group and its members from package health.
+func (g *group) assess() {
+	g.seen.Assess(health.Inside)
+	g.Serving, g.CanLose, g.Needed = g.seen.Serving, g.seen.CanLose, g.seen.Majority()
+	for _, m := range g.Members {
+		m.State, m.Votes, m.New = m.seen.State, m.seen.Votes, m.seen.New
+		if m.State == health.Down {
+			m.Silence = g.silenceOf(m)
+		}
+		if m.counts() {
+			g.Voters++
+		}
+		if m.Votes {
+			g.Voting++
+		}
+		if m.seen == g.seen.Leader {
+			g.leader = m
+		}
+		if m.report != nil && (g.newest == nil || m.report.Slots.Applied > g.newest.Slots.Applied) {
 			g.newest = m.report
 		}
-		if m.report.Leader == nil {
-			continue
-		}
-		if named := g.member(*m.report.Leader); named != nil && (named.report == nil || named.report.Role == "leader") {
-			followers[named]++
-			if followers[named] > followers[g.leader] {
-				g.leader = named
-			}
-		}
 	}
-	if g.leader != nil && g.leader.report != nil {
-		g.newest = g.leader.report
+	if g.leader == nil || g.leader.report == nil {
+		return
 	}
-}
-
-// classify finds the state of a member. The leader decides whether it votes, because the way
-// from the gathering member may fail alone.
-func (g *group) classify(m *member) {
-	r := m.report
-	follows := g.leader != nil && r != nil && r.Leader != nil && *r.Leader == g.leader.Index
-	if g.leader != nil && g.leader.report != nil {
-		seen, _ := g.leader.report.view(m.Index)
-		follows, m.Lag, m.New = seen.Role == "follower", seen.Lag, seen.New
+	g.newest = g.leader.report
+	for _, m := range g.Members {
+		seen, _ := g.newest.view(m.Index)
+		m.Lag = seen.Lag
 	}
-	stall := health.Stall(m.Index, m.facts, g.leaderFacts())
-	switch {
-	case stall == health.Hung && m.counts():
-		m.State = stall
-	case m == g.leader:
-		m.State, m.Votes = health.Leader, m.counts() && !m.facts.LacksValue()
-	case m.Leaving:
-		m.State = health.Leaving
-	case m.Joining && r == nil:
-		m.State, m.Silence = health.Down, g.silenceOf(m)
-	case m.Joining:
-		m.State = health.Joining
-	case r != nil && m.New:
-		m.State = health.New
-	case r != nil && (r.Role == "recovering" || r.Role == "forming" && g.knowsAsLost(m)):
-		m.State = health.Lost
-	case r != nil && r.Role == "forming":
-		m.State = health.Forming
-	case follows && stall != "":
-		m.State = stall
-	case follows && m.facts.LacksValue():
-		m.State = health.Behind
-	case follows:
-		m.State, m.Votes = health.Follower, true
-	case r == nil:
-		m.State, m.Silence = health.Down, g.silenceOf(m)
-	case g.leader == nil:
-		m.State, m.Votes = health.Waiting, true
-	default:
-		m.State = health.CutOff
-	}
-}
-
-// onlyVotes reports whether a member keeps the majority, although it could not stand in for another one.
-func (g *group) onlyVotes(m *member) bool {
-	return m.State == health.Behind && m.counts() && health.VotesWithoutState(m.Index, m.facts, g.leaderFacts())
-}
-
-// leaderFacts returns what the leader says, or nil.
-func (g *group) leaderFacts() *health.Facts {
-	if g.leader == nil {
-		return nil
-	}
-	return g.leader.facts
-}
-
-// knowsAsLost reports whether the formed group has told an empty member apart from a founder.
-func (g *group) knowsAsLost(m *member) bool {
-	seen, _ := g.newest.view(m.Index)
-	return g.newest.Role != "forming" && seen.Role == "recovering"
 }
 
 // silenceOf returns the time since any member has heard this one.

@@ -111,7 +111,7 @@ func (c *cluster) findingsFor(rights rights) []finding {
 		return c.Findings
 	}
 	g := c.Groups[own]
-	seen := g.observed()
+	seen := g.seen
 	for i, m := range g.Members {
 		if m.report != nil && m.report.Info != nil {
 			info := m.report.Culprits.Only(rights.Clients, rights.Arguments)

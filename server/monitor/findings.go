@@ -2,7 +2,6 @@ package monitor
 
 import (
 	"slices"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -54,7 +53,7 @@ func (c *cluster) judge(config *reportConfig) {
 func (c *cluster) observed(config *reportConfig) *health.Cluster {
 	out := &health.Cluster{Observer: c.Self}
 	for _, g := range c.Groups {
-		seen := g.observed()
+		seen := g.seen
 		out.Groups = append(out.Groups, seen)
 		switch {
 		case config == nil:
@@ -72,36 +71,13 @@ func (c *cluster) observed(config *reportConfig) *health.Cluster {
 	return out
 }
 
-func (g *group) observed() *health.Group {
-	out := &health.Group{ID: g.ID, Name: g.Name, Serving: g.Serving, CanLose: g.CanLose, Leaving: g.Leaving}
-	for _, m := range g.Members {
-		seen := &health.Member{
-			ID: m.Index, Name: m.Name, Address: m.Address, State: m.State, CertificateFault: m.CertificateFault,
-			Joining: m.Joining, Leaving: m.Leaving, Drained: m.Drained, New: m.New,
-		}
-		if r := m.report; r != nil {
-			seen.Facts = m.facts
-			seen.Dir = r.Disk.Dir
-			seen.Why = r.Why
-		}
-		for view := range g.viewsOf(m) {
-			if at := time.Unix(view.DiskLostAt, 0); view.DiskLostAt > 0 && at.After(seen.LostAt) {
-				seen.LostAt = at
-			}
-		}
-		if m == g.leader {
-			out.Leader = seen
-		}
-		out.Members = append(out.Members, seen)
-	}
-	return out
-}
-
 func (r *memberReport) facts() *health.Facts {
+	f := health.ReadInfo(r.Info)
 	if r.Info == nil {
-		return r.earlierFacts()
+		f = r.earlierFacts()
 	}
-	return health.ReadInfo(r.Info)
+	f.Standing = *r.standing()
+	return f
 }
 
 // info returns the fields of this member's INFO that the judge reads.

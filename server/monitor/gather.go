@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
+	"diskv/internal/health"
 	"diskv/paxos"
 )
 
@@ -25,6 +26,9 @@ const (
 	// shardmasters is the number of their group.
 	shardmasters = 0
 )
+
+// probes are the commands that members, proxies and diskvctl top send all the time. They would crowd out those of the application.
+var probes = []string{"diskv.report", "diskv.routes", "diskv.relay", "diskv.top"}
 
 // memberReport describes a member to another one. It holds private data; see [cluster.shownTo].
 type memberReport struct {
@@ -69,7 +73,7 @@ func (m *Monitor) ownReport() (*memberReport, error) {
 			return nil, err
 		}
 		r := &memberReport{report: *state, load: m.trends.load(), Events: m.metrics.journal.recent(), Info: state.info, Culprits: state.culprits}
-		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return c.Name == "diskv.report" }))
+		r.Commands = firstRows(slices.DeleteFunc(r.Commands, func(c reportCommand) bool { return slices.Contains(probes, c.Name) }))
 		if r.Group != shardmasters { // their clients are the groups
 			r.addClients(m.clients)
 			r.addSlow(m.metrics)
@@ -142,7 +146,7 @@ func (s *survey) take(addr string, text []byte, err error) {
 func (s *survey) unasked() (addrs []string) {
 	for _, g := range s.groups() {
 		for _, m := range g.members {
-			if s.answerOf(g.Group, m.Member, m.Address) == (answer{}) {
+			if s.answerOf(g.Group, m.ID, m.Address) == (answer{}) {
 				addrs = append(addrs, m.Address)
 			}
 		}
@@ -181,8 +185,8 @@ func (s *survey) config() *reportConfig {
 // roster lists the members of a group.
 type roster struct {
 	reportGroup
-	changed bool           // the members are not those with which the group formed
-	members []reportMember // only their ids, addresses and placements are valid
+	changed bool // the members are not those with which the group formed
+	members []health.Place
 }
 
 // groups returns all known groups by number.
@@ -223,48 +227,19 @@ func (s *survey) sources() (out []reportGroup) {
 	return out
 }
 
-// rosterOf takes the members from the newest membership that a member of the group reports. A
-// config lists only voters, and has no ids. That is enough until the first change.
+// rosterOf surveys one group with the answers so far.
 func (s *survey) rosterOf(g reportGroup) roster {
-	var newest *memberReport
-	consider := func(r *memberReport) {
-		if r != nil && r.Group == g.Group && r.Membership > 0 && (newest == nil || r.Membership > newest.Membership) &&
-			(g.Group != s.own.Group || r.Cluster == s.own.Cluster) {
-			newest = r
-		}
+	members := health.Survey{Group: g.Group, Listed: g.Addresses}
+	if g.Group == s.own.Group {
+		members.Own = s.own.standing()
+		members.Cluster = s.own.Cluster
 	}
-	consider(s.own)
 	for _, addr := range anysort.Keys(s.answers) {
-		consider(s.answers[addr].report)
-	}
-	if own, _ := s.own.view(s.own.Member); newest == nil && g.Group == s.own.Group && own.Joining {
-		newest = s.own // its group has not reached it yet
-	}
-	if newest != nil {
-		return roster{g, true, slices.DeleteFunc(slices.Clone(newest.Members), func(m reportMember) bool { return m.Address == "" })}
-	}
-	out := roster{reportGroup: g}
-	for i, addr := range s.addressesOf(g) {
-		out.members = append(out.members, reportMember{Member: i, Address: addr})
-	}
-	return out
-}
-
-// addressesOf returns the given addresses of a group, unless a member contradicts their
-// number or order. Then it returns the --peers of that member.
-func (s *survey) addressesOf(g reportGroup) []string {
-	if g.Group == s.own.Group && len(g.Addresses) != len(s.own.Members) {
-		return s.own.addresses()
-	}
-	for i, addr := range g.Addresses {
-		if r := s.answers[addr].report; r != nil && r.Config != nil && r.Group == g.Group && (r.Member != i || len(r.Members) != len(g.Addresses)) {
-			if g.Group == s.own.Group {
-				r = s.own
-			}
-			return r.addresses()
+		if r := s.answers[addr].report; r != nil && (r.Config == nil) == (s.own.Config == nil) {
+			members.Take(addr, r.standing())
 		}
 	}
-	return g.Addresses
+	return roster{g, members.Changed(), members.Places()}
 }
 
 func (r *report) addresses() (addrs []string) {

@@ -137,13 +137,16 @@ func (s *Status) Silence(member paxos.ReplicaID) time.Duration {
 // Lag returns the number of slots that a member has yet to accept.
 func (s *Status) Lag(m replica.MemberStatus) uint64 { return uint64(max(s.Last, m.Match) - m.Match) }
 
-// LagOf returns the lag of another member. Only a leader that has heard from the member
-// knows it.
+// LagOf returns the lag of another member. Only a leader knows it, and a new leader only after the member has accepted an entry,
+// unless that has lost its disk.
 func (s *Status) LagOf(member int) (lag uint64, known bool) {
 	if member >= len(s.Members) || member == int(s.Identity.Index) {
 		return 0, false
 	}
 	m, d := s.Members[member], s.Disks[member]
+	if m.Match == 0 && s.Last > 0 && !d.Lost {
+		return 0, false
+	}
 	return s.Lag(m), m.Match > 0 || d.Votes || d.Lost
 }
 

@@ -142,6 +142,7 @@ func (f *Fetcher) Use(m cold.Machine) {
 	f.loads = map[cold.Ref]*load{}
 	f.asking = slices.DeleteFunc(f.asking, func(l *load) bool { return l.deliver == nil })
 	f.lost = nil
+	f.missing = nil
 	clear(f.outages)
 }
 

@@ -34,6 +34,7 @@ type answers struct {
 type repairs struct {
 	asking  []*load // wait for peers, the oldest first
 	lost    []lostValue
+	missing []lostValue // every voter has answered without them, but those that are behind may yet get them
 	outages outages
 	warnAt  map[string]time.Duration
 
@@ -101,6 +102,7 @@ func (f *Fetcher) patch(l *load, value []byte) bool {
 
 func (f *Fetcher) countSuccess(l *load) {
 	f.lost = slices.DeleteFunc(f.lost, func(v lostValue) bool { return v.ref == l.fetch.Ref })
+	f.forgetMissing(l.fetch.Ref)
 	delete(f.outages, l.fetch.Ref)
 	if l.failed != nil {
 		f.warn("a damaged value could not be written back: replace the disk", l.failed)
@@ -111,6 +113,7 @@ func (f *Fetcher) countSuccess(l *load) {
 
 // fail ends a load with the answers that it has.
 func (f *Fetcher) fail(l *load) {
+	f.noteMissing(l)
 	if l.deliver != nil {
 		l.deliver(nil)
 		return
@@ -137,6 +140,27 @@ func (f *Fetcher) fail(l *load) {
 		f.lost = append(f.lost, lostValue{l.fetch.Name, ref})
 		f.warn("a value on disk is lost: delete or overwrite its key, or restore a backup", failure.Err)
 	}
+}
+
+// noteMissing keeps the outcome of a failed load for the operator. No decision depends on it.
+func (f *Fetcher) noteMissing(l *load) {
+	f.forgetMissing(l.fetch.Ref)
+	allLackIt := f.Peers&^(l.answers.damaged|l.answers.behind) == 0
+	if allLackIt && !cold.MayPass(l.fetch.Err) && len(f.missing) < maxLost {
+		f.missing = append(f.missing, lostValue{l.fetch.Name, l.fetch.Ref})
+	}
+}
+
+func (f *Fetcher) forgetMissing(ref cold.Ref) {
+	f.missing = slices.DeleteFunc(f.missing, func(v lostValue) bool { return v.ref == ref })
+}
+
+// MissingKeys returns the keys whose values no voter had at the last attempt.
+func (f *Fetcher) MissingKeys() (keys []string) {
+	for _, v := range f.missing {
+		keys = append(keys, string(v.name.Key))
+	}
+	return keys
 }
 
 func (f *Fetcher) warn(text string, err error) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/state/cold"
 	"diskv/paxos"
 )
 
@@ -229,7 +230,7 @@ func (s *Sender) OnRead(f *Facts, to paxos.ReplicaID, slot paxos.Slot, offset in
 	switch {
 	case err != nil:
 		s.out.Warn("snapshot could not be read", "slot", slot, "error", err.Error())
-		s.fail(to, "its source cannot read the snapshot")
+		s.fail(to, cold.UnreadableSource)
 		if s.unreadable == t.snapshot { // the leader has found no other source, and would begin again at once
 			t.failedUntil = f.Now + rereadPause
 			return 0

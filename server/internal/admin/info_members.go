@@ -34,8 +34,9 @@ func (s *Service) infoMembers(w *strings.Builder, st *node.Status) {
 			if d := st.Disks[id]; d.Lost { // its messages are no votes
 				m.Silence = min(m.Silence, d.Silence)
 			}
+			lag, _ := st.LagOf(int(id))
 			fmt.Fprintf(w, "member%d:address=%s,accepted=%d,lag=%d,silent_ms=%d,held=%d,snapshot_sent=%d,snapshot_bytes=%d,snapshot_bytes_per_second=%d\r\n",
-				id, p.Address, m.Match, st.Lag(m), m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending, m.CopyThroughput)
+				id, p.Address, m.Match, lag, m.Silence.Milliseconds(), m.Held, m.Sent, m.Sending, m.CopyThroughput)
 			infoProgress(w, id, m, st.Disks[id])
 			if m.AsksForPermit && st.Permit.Slot != 0 && st.Permit.Member != id {
 				field(w, fmt.Sprintf("place%d_awaits_permit_of", id), st.Permit.Member)

@@ -49,6 +49,9 @@ func (s *Service) infoValues(w *strings.Builder, st *node.Status) {
 	if len(v.LostKeys) > 0 {
 		field(w, "values_lost_keys", strings.Trim(fmt.Sprintf("%.200q", v.LostKeys), "[]"))
 	}
+	if len(v.MissingKeys) > 0 && st.Files.ValueDamage != "" {
+		field(w, "values_missing_keys", strings.Trim(fmt.Sprintf("%.200q", v.MissingKeys), "[]"))
+	}
 	if v.SpillError != nil {
 		field(w, "values_spill_error", upstream.Line(v.SpillError.Error()))
 	}

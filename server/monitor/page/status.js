@@ -64,6 +64,7 @@ function look(g, m) {
   if (m.state === 'down' && m.certificate_fault) return ['wrong certificate', 'bad'];
   if (m.state === 'down' && m.new && !m.joining) return ['not started', 'bad'];
   if (m.state === 'down') return m.joining ? ['joining, no answer', 'warn'] : [m.drained ? 'drained, down' : 'down', 'bad'];
+  if (m.state === 'crowded') return ['no free connection', 'warn'];
   if (m.low_disk) return [m.votes ? 'disk full' : m.state, 'bad'];
   if (m.state === 'joining' || m.state === 'leaving') return [m.state, 'busy'];
   if (m.state === 'new') return ['new machine', 'warn'];
