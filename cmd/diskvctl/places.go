@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 
 	"diskv/internal/health"
 )
@@ -43,12 +42,6 @@ func (m *member) standing() *health.Standing {
 
 // places returns all members of the group, as this member knows them.
 func (m *member) places() []health.Place { return (&health.Survey{Own: m.standing()}).Places() }
-
-// count is [member.attribute] for a number. It returns 0 if that is missing.
-func (m *member) count(field, name string) int64 {
-	n, _ := strconv.ParseInt(m.attribute(field, name), 10, 64)
-	return n
-}
 
 // peers returns the addresses of the voters, in the order of their ids.
 func (m *member) peers() (addrs []string) {

@@ -11,8 +11,12 @@ import (
 	"strings"
 )
 
-// Command returns the report of a member. With [WithKeys] it also has the prefixes and the queues, which cost a scan.
-const Command, WithKeys = "DISKV.TOP", "KEYS"
+const (
+	// Command returns the report of a member.
+	Command = "DISKV.TOP"
+	// WithKeys is its option for the prefixes and the queues, which cost a scan.
+	WithKeys = "KEYS"
+)
 
 // Report has the tables that its reader may see. Each has its largest row first.
 type Report struct {
