@@ -97,7 +97,8 @@ func (r *reader) place(id int) (_ Place, exists bool) {
 		p.LostAt = time.Unix(at, 0)
 	}
 	p.Unheard = p.Silence > MaxSilence
-	switch size := member.number("snapshot_bytes"); {
+	size := member.number("snapshot_bytes")
+	switch {
 	case p.Unheard || member["held"] == "":
 	case size > 0:
 		p.Progress = Copy{Bytes: member.number("snapshot_sent"), Total: size, Throughput: member.number("snapshot_bytes_per_second")}.String()

@@ -14,7 +14,7 @@ const (
 	// scanStep is the number of keys that one round of the loop examines.
 	scanStep = 512
 	// The pause between two steps while somebody looks, and while only metrics are scraped. The latter keeps a scan under 1 % of a core.
-	quickPause, slowPause = 2 * time.Millisecond, 50 * time.Millisecond
+	quickPause, slowPause = 2 * time.Millisecond, 80 * time.Millisecond
 	// A scan begins at the earliest after restShare times the duration of a quick one, and after one of these times.
 	restShare           = 10
 	quickRest, slowRest = time.Second, 10 * time.Second
