@@ -218,14 +218,29 @@ func TestUndoPlansAsRelease06Did(t *testing.T) {
 			for i, h := range histories {
 				for k, old := range strings.Fields(recorded[scene*historiesPerScene+i]) {
 					o := planFlags[k%len(planFlags)]
-					if got := lines[i][k]; got != old {
-						t.Errorf("word %d (%+v) of %v is %s, and was %s, after\n%s", k, o, h.allKeys(), got, old, strings.Join(h.told, "\n"))
+					if got := lines[i][k]; got != old && !holdsQueueDespiteMerge(o, old, got) {
+						t.Errorf("word %d of %v is %s, and was %s, after\n%s", k, h.allKeys(), got, old, strings.Join(h.told, "\n"))
 						break
 					}
 				}
 			}
 		})
 	}
+}
+
+// holdsQueueDespiteMerge reports whether a word differs only in the way that 0.7 intends. With --merge, 0.6 refused a whole plan if
+// a counter of job ids stayed, and planned its queue as if that returned. Now the queue stays, as it does without that flag.
+func holdsQueueDespiteMerge(o undo.Options, old, got string) bool {
+	const firstCounter, secondCounter = 4, 10
+	if !o.Merge || o.Force || len(got) <= secondCounter || got[firstCounter] != 'c' && got[secondCounter] != 'c' {
+		return false
+	}
+	for i := range got {
+		if got[i] != old[i] && got[i] != 'c' {
+			return false
+		}
+	}
+	return true
 }
 
 func recordAllPlans(t *testing.T) {

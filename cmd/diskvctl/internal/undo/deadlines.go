@@ -2,7 +2,6 @@ package undo
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"time"
 
@@ -148,52 +147,49 @@ func (e *entry) countLapsedFields() (n int, _ error) {
 	return n, nil
 }
 
-// noteLapsedFields counts and reports the live fields that the restore of a hash deletes.
-func (u *Undo) noteLapsedFields(e *entry) error {
+// noteLapsedFields counts and notes the live fields that the restore of a hash deletes.
+func (e *entry) noteLapsedFields() error {
 	n, err := e.countLapsedFields()
-	if err != nil {
-		return e.unreadable(err)
-	}
 	if n > e.lapsedFields {
-		u.tally.find(e.finding(Note, "the undo deletes "+cli.Count(n, "field")+", whose former deadline has passed"))
+		e.note(Note, "the undo deletes %s, whose former deadline has passed", cli.Count(n, "field"))
 	}
 	e.lapsedFields = n
-	return nil
+	return err
 }
 
 // deadlineAdvice returns the end of the text of a conflict, if a deadline of the selected writes still runs, or has removed its elements.
-func (e *entry) deadlineAdvice() string {
+func (e *entry) deadlineAdvice() remark {
 	if e.hasMetWrongDeadline() {
-		return "; its wrong deadline has passed, at " + Date(time.UnixMilli(e.after.Deadline())) +
-			": to return the elements that have expired, select this key with --since and --kind expiry --merge"
+		return say("its wrong deadline has passed, at %s: to return the elements that have expired, select this key with --since and --kind expiry --merge",
+			Date(time.UnixMilli(e.after.Deadline())))
 	}
 	if !e.before.Exists() || !e.after.Exists() || !e.now.Exists() {
-		return ""
+		return remark{}
 	}
 	former, wrong := e.before.Deadline(), e.after.Deadline()
 	if wrong == 0 || wrong == former || e.renewed() || e.now.Deadline() == 0 {
 		return e.fieldDeadlineAdvice()
 	}
-	advice := "; it still expires at " + Date(time.UnixMilli(wrong)) + ", which PERSIST prevents"
+	const advice = "it still expires at %s, which PERSIST prevents"
 	if former > e.decidedAt {
-		advice += fmt.Sprintf(", and PEXPIREAT with %d returns its former deadline", former)
+		return say(advice+", and PEXPIREAT with %d returns its former deadline", Date(time.UnixMilli(wrong)), former)
 	}
-	return advice
+	return say(advice, Date(time.UnixMilli(wrong)))
 }
 
 // fieldDeadlineAdvice is deadlineAdvice for the fields of a hash. A value that cannot be read gets no advice.
-func (e *entry) fieldDeadlineAdvice() string {
+func (e *entry) fieldDeadlineAdvice() remark {
 	wrong, _ := fieldDeadlines(e.after)
 	if len(wrong) == 0 {
-		return ""
+		return remark{}
 	}
 	former, _ := fieldDeadlines(e.before)
 	present, _ := fieldDeadlines(e.now)
 	maps.DeleteFunc(wrong, func(field string, date int64) bool { return date == former[field] || date != present[field] })
 	if len(wrong) == 0 {
-		return ""
+		return remark{}
 	}
-	return "; " + cli.Count(len(wrong), "field") + " will still expire, which HPERSIST prevents"
+	return say("%s will still expire, which HPERSIST prevents", cli.Count(len(wrong), "field"))
 }
 
 // hasMetWrongDeadline reports whether a selected write has given a collection a deadline that has passed, and that no client has changed.

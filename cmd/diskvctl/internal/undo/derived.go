@@ -2,11 +2,12 @@ package undo
 
 import (
 	"bytes"
-	"fmt"
 	"hash/maphash"
+	"maps"
 	"slices"
 	"strconv"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/kv"
 )
 
@@ -29,9 +30,8 @@ type derivations struct {
 	unselected map[keyName]*entry
 	// ofUnselected has the keys that may have the lost values of those. It is nil before the plan.
 	ofUnselected *descent
-	// taken has the origins that have lost their values after the selected writes, and ofTaken the keys that may have those.
-	taken   map[keyName]*takenOrigin
-	ofTaken *descent
+	// taken has the origins that have lost their values after the selected writes.
+	taken map[keyName]*takenOrigin
 }
 
 func hashName(name []byte) uint64 { return maphash.Bytes(contentSeed, name) }
@@ -288,26 +288,81 @@ func (d *derivations) followUnselected() error {
 	return nil
 }
 
-// holdDerived reports a key that may have the lost value of a key or a write outside the selection, and returns whether it stays.
-func (u *Undo) holdDerived(e *entry) (stays bool, _ error) {
-	d := u.plan.derivations.ofUnselected
-	if d == nil {
-		return false, nil
+// requireOrigins lets no key return that may have the lost value of a key or a write outside the selection.
+func (p *plan) requireOrigins(g *graph, entries []*entry) error {
+	d := &p.derivations
+	if d.ofUnselected == nil {
+		return nil
 	}
-	origin, err := d.originAtRisk(e)
+	ofTaken, err := p.followTakings()
 	if err != nil {
-		return false, err
+		return err
 	}
-	if origin == nil {
-		return u.holdOrphan(e)
+	hold := func(e *entry, reason needs.Reason, waivedBy needs.Flags, why remark) {
+		c := g.condition(reason, waivedBy, because(why))
+		c.fail()
+		c.guard(e)
 	}
-	u.leave(e, derivedFrom(origin, "is not selected: select both keys"))
-	return true, nil
+	for _, e := range entries {
+		unselected, err := d.ofUnselected.originAtRisk(e)
+		if err != nil {
+			return err
+		}
+		if unselected != nil {
+			hold(e, needs.Unselected, 0, derivedFrom(unselected, "is not selected: select both keys"))
+		}
+		taken, err := ofTaken.originAtRisk(e)
+		if err != nil {
+			return err
+		}
+		if taken != nil {
+			hold(e, needs.Orphan, needs.Overwrite, orphanOf(taken))
+		}
+	}
+	return nil
+}
+
+// requireAncestors lets a key of a run lose a derived value only if the origins in its unit get theirs back.
+func (g *graph) requireAncestors(run []*entry, d *descent) error {
+	for _, e := range run[0].unit.members {
+		if err := d.follow(e); err != nil {
+			return err
+		}
+	}
+	explain := func(origin *entry) remark { return derivedFrom(origin, "does not get its former value back") }
+	values, flows := map[*entry]condition{}, map[*flow]condition{}
+	for e := range d.feeds {
+		values[e] = g.condition(needs.Derived, 0, explain)
+	}
+	for _, e := range slices.SortedFunc(maps.Keys(values), compareNames) {
+		for _, f := range d.feeds[e] {
+			if _, known := flows[f]; !known {
+				flows[f] = g.link()
+				for _, origin := range d.origins[f] {
+					flows[f].needsWhole(origin)
+				}
+				for _, carrier := range d.carried[f] {
+					flows[f].needs(values[carrier].node)
+				}
+			}
+			values[e].needs(flows[f].node)
+		}
+	}
+	for _, e := range run {
+		origin, err := d.originAtRisk(e)
+		if err != nil {
+			return err
+		}
+		if origin != nil {
+			values[e].guard(e)
+		}
+	}
+	return nil
 }
 
 // derivedFrom returns the text of the conflict of a key whose origin stays for some reason.
-func derivedFrom(origin *entry, reason string) string {
-	return fmt.Sprintf("it may have the only copy of a moved value, because a selected write has derived it from %v, which %s; %s", origin, reason, adviceCopies)
+func derivedFrom(origin *entry, reason string) remark {
+	return say("it may have the only copy of a moved value, because a selected write has derived it from %v, which "+reason+"; "+adviceCopies, origin)
 }
 
 // tieDerived puts each key whose undo would remove a derived value into the unit of its origins. So it also stays if an origin
@@ -331,7 +386,7 @@ func (u *Undo) tieDerived() error {
 		if err != nil {
 			return err
 		}
-		keepsValue := e.judge(&st).first != nil && !u.Overwrite
+		keepsValue := e.changesSince(&st).first != nil && !u.Overwrite
 		if e.now.Exists() && !keepsValue {
 			d.tieToOrigins(e, tied, u.view.sharded())
 		}
@@ -369,7 +424,7 @@ func (d *descent) tieToOrigins(e *entry, tied map[*flow]*entry, sharded bool) {
 
 // originAtRisk returns the origin whose lost value the undo of a key may remove, or nil.
 func (d *descent) originAtRisk(e *entry) (*entry, error) {
-	if d.origin[e] == nil || e.merges {
+	if d.origin[e] == nil || !e.mayDropValues() {
 		return nil, nil
 	}
 	removed, err := contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))

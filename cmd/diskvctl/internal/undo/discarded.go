@@ -37,7 +37,7 @@ func unitOf(e *entry) *unit {
 func tieable(pending []*entry) map[*entry]bool {
 	free := map[*entry]bool{}
 	for run := range runs(pending) {
-		counts := slices.ContainsFunc(run, func(e *entry) bool { return e.countsIDs })
+		counts := slices.ContainsFunc(run, (*entry).countsIDs)
 		for _, e := range run {
 			free[e] = !counts && e.overwrites
 		}

@@ -3,6 +3,7 @@ package undo
 import (
 	"fmt"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
@@ -12,28 +13,27 @@ import (
 // entry is a key that the selected writes have changed.
 type entry struct {
 	key          string
-	before       kv.Value // before the first selected write
-	after        kv.Value // after the last one
-	first        *event   // the first selected write
-	unit         *unit    // nil: the key is independent
-	unindexed    int64    // the memory that the indexes have freed with its changes
-	drafted      int64    // the memory of the drafts that other runs have left
-	run          uint64   // the random id of this run
-	prefix       int      // the bytes that Into has added to the name
+	before       kv.Value    // before the first selected write
+	after        kv.Value    // after the last one
+	first        *event      // the first selected write
+	unit         *unit       // nil: the key is independent
+	queue        *jobs.Queue // nil: none
+	unindexed    int64       // the memory that the indexes have freed with its changes
+	drafted      int64       // the memory of the drafts that other runs have left
+	run          uint64      // the random id of this run
+	prefix       int         // the bytes that Into has added to the name
 	shard        shard.ID
 	db           uint8
 	revived      bool // it returns although its deadline has passed
 	removedAgain bool // it has expired or was evicted several times
 	copies       bool // key is a new name, which must not exist
-	inQueue      bool // it belongs to a queue of BullMQ
-	countsIDs    bool // it is the deleted counter of such a queue
-	isCounter    bool // it is the counter of such a queue, or its copy
 	derived      bool // it may have a value that another key of its unit has lost; see derived.go
 	cut          bool // one of its writes has done more than remove, and has keys outside the selection
 	divides      bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations
 	decision
+	ruling
 
 	skipped       bool // the report has counted it as done
 	listed        bool // its findings as overwritten or merged are out
@@ -42,7 +42,6 @@ type entry struct {
 	taken         int  // elements that its merge has left out, although the plan had them
 	announced     int  // elements that the plan has said it leaves out; unlimited if it has no merge
 	refused       bool
-	overwrites    bool   // its restore discards later writes
 	warned        bool   // the plan has said that its moved elements may return twice
 	reviewed      bool   // the log must show how its write has ended; see review.go
 	discarded     int64  // later writes, as far as the report has counted them
@@ -79,26 +78,19 @@ type observations struct {
 	stubbed     bool // it was a job of BullMQ, and a later write has created it without its data
 }
 
-// decision is what becomes of a key.
+// decision has the times of a key as of its ruling, and its place among the others.
 type decision struct {
 	decidedAt    int64 // Unix ms
 	deadline     int64 // Unix ms, or 0
 	expired      bool  // its former value has expired
 	lapsedFields int   // live fields of a hash whose former deadlines have passed
-	merges       bool
-	transient    bool // it was absent, and is absent again; see transient.go
-	needsNoWrite bool // it must end up absent, and is absent
-	stays        bool // as a conflict, or after a refusal
-	early        bool // it frees memory, or its unit does
+	stays        bool  // as a conflict, or after a refusal
+	early        bool  // it frees memory, or its unit does
 }
 
 func (e *entry) String() string { return describeKey(int(e.db), e.key) }
 
 func describeKey(db int, key string) string { return fmt.Sprintf("key %.100q in database %d", key, db) }
-
-func (e *entry) finding(kind Kind, text string) Finding {
-	return Finding{Kind: kind, DB: int(e.db), Key: append([]byte{}, e.key...), Text: text}
-}
 
 func (e *entry) unreadable(err error) error { return fmt.Errorf("the former value of %v: %w", e, err) }
 

@@ -60,7 +60,7 @@ func (e *entry) copy(prefix string) *entry {
 	key := prefix + e.key
 	return &entry{
 		key: key, db: e.db, run: e.run, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
-		prefix: len(prefix), revived: e.revived || !e.inQueue, copies: true, isCounter: e.isCounter,
+		prefix: len(prefix), revived: e.revived || e.queue == nil, copies: true, queue: e.queue,
 	}
 }
 
@@ -102,7 +102,7 @@ func (u *Undo) settleTaken(ctx context.Context, e *entry, typeName string) error
 	case same:
 		u.tally.add(&u.tally.report.Done)
 	default:
-		u.tally.find(e.finding(Conflict, errNameTaken.Error()))
+		u.tally.find(e.finding(Conflict, "%v", errNameTaken))
 	}
 	return nil
 }

@@ -60,11 +60,12 @@ const deadlineMargin = time.Minute
 
 // nearsDeadline reports whether it is too late to merge a key as decided.
 func (e *entry) nearsDeadline() bool {
-	return e.merges && e.lacksTime()
+	return e.merges && e.lacksTime(e.lost.deadline)
 }
 
-func (e *entry) lacksTime() bool {
-	return e.regainsDeadline() && time.Until(e.lost.deadline) < deadlineMargin
+// lacksTime reports whether the deadline of the key, by the local clock, is too near for a merge.
+func (e *entry) lacksTime(deadline time.Time) bool {
+	return e.regainsDeadline() && time.Until(deadline) < deadlineMargin
 }
 
 // merger sends the transactions of one merge.

@@ -1,9 +1,9 @@
 package undo
 
 import (
-	"fmt"
 	"slices"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
@@ -89,49 +89,33 @@ func (m move) isAtRisk() (bool, error) {
 	return m.content.heldBy(m.to)
 }
 
-// holdMoves reports the keys whose overwrite would delete the only copy of a moved value, and returns the other pending keys.
-func (u *Undo) holdMoves(pending []*entry) (_ []*entry, err error) {
-	for _, w := range u.joints {
-		var risky []move
-		for _, m := range w.moves {
-			atRisk, err := m.isAtRisk()
-			if err != nil {
-				return nil, err
-			}
-			if atRisk {
-				risky = append(risky, m)
-			}
-		}
-		w.moves = risky
+// requireMoves lets a key lose what a later write has moved there only if the former key loses that write too.
+func (g *graph) requireMoves(w *jointWrite) error {
+	if len(w.moves) == 0 || !slices.ContainsFunc(w.parts, jointPart.isDiscarded) {
+		return nil
 	}
-	for u.leaveReceivers() {
-		pending, err = u.dropStaying(pending)
+	overwritten := map[keyName]*entry{}
+	for _, part := range w.parts {
+		if part.overwrites {
+			overwritten[part.name()] = part.entry
+		}
+	}
+	for _, m := range w.moves {
+		atRisk, err := m.isAtRisk()
 		if err != nil {
-			return nil, err
+			return err
 		}
-	}
-	return pending, nil
-}
-
-// leaveReceivers makes a conflict of each key that would lose a moved value whose former key stays, and returns whether there was one.
-func (u *Undo) leaveReceivers() (found bool) {
-	for _, w := range u.joints {
-		if len(w.moves) == 0 || !slices.ContainsFunc(w.parts, jointPart.isDiscarded) {
+		if !atRisk || overwritten[m.to.name()] == nil {
 			continue
 		}
-		discarded := map[keyName]bool{}
-		for _, part := range w.parts {
-			discarded[part.name()] = part.overwrites
+		back := g.condition(needs.Move, 0, because(say("it may have the only copy of a value that %v has moved from %s: select that write too, with both keys; "+adviceInto,
+			w.Write, describeKey(m.from.db, m.from.name))))
+		if from := overwritten[m.from]; from != nil {
+			back.needsKey(from)
+		} else {
+			back.fail()
 		}
-		for _, m := range w.moves {
-			if !discarded[m.to.name()] || discarded[m.from] {
-				continue
-			}
-			found = true
-			discarded[m.to.name()] = false
-			u.leaveSplitKey(m.to, fmt.Sprintf("it may have the only copy of a value that %v has moved from %s: select that write too, with both keys; %s",
-				w.Write, describeKey(m.from.db, m.from.name), adviceInto))
-		}
+		back.guard(m.to)
 	}
-	return found
+	return nil
 }

@@ -3,6 +3,7 @@ package undo
 import (
 	"slices"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/kv"
 )
 
@@ -36,16 +37,18 @@ func (e *entry) isConsumed() bool {
 func isQueueType(t kv.Type) bool { return mergeable(t) && t != kv.TypeHash }
 
 // returnsLast reports whether a worker may take a job from the key, and then need other keys.
-func (e *entry) returnsLast() bool { return e.isConsumed() && !e.describesJobs() }
+func (e *entry) returnsLast() bool {
+	return e.isConsumed() && (e.queue == nil || !jobs.IsRecord(e.key))
+}
 
 func isPlain(e *entry) bool { return !e.returnsLast() }
 
 func phaseOf(part []*entry) int {
 	consumed := slices.ContainsFunc(part, (*entry).returnsLast)
 	switch {
-	case slices.ContainsFunc(part, func(e *entry) bool { return e.countsIDs }):
+	case slices.ContainsFunc(part, (*entry).countsIDs):
 		return counterPhase
-	case !consumed && part[0].early && !slices.ContainsFunc(part, func(e *entry) bool { return e.inQueue }):
+	case !consumed && part[0].early && !slices.ContainsFunc(part, func(e *entry) bool { return e.queue != nil }):
 		return freeingPhase
 	case !consumed:
 		return plainPhase
@@ -66,7 +69,7 @@ func (w *writer) schedule(entries []*entry) (parts [phases][][]*entry) {
 	shared := w.sharedWrites(entries)
 	for run := range runs(entries) {
 		keys := shared[run[0].first.Write]
-		if run[0].unit != nil || run[0].countsIDs || keys == nil {
+		if run[0].unit != nil || run[0].countsIDs() || keys == nil {
 			add(run)
 		} else if keys[0] == run[0] {
 			add(keys)
@@ -92,7 +95,7 @@ func (w *writer) schedule(entries []*entry) (parts [phases][][]*entry) {
 func (w *writer) sharedWrites(entries []*entry) map[*Write][]*entry {
 	shared := map[*Write][]*entry{}
 	for _, e := range entries {
-		if keys := shared[e.first.Write]; e.unit == nil && !e.countsIDs && len(keys) <= w.keys {
+		if keys := shared[e.first.Write]; e.unit == nil && !e.countsIDs() && len(keys) <= w.keys {
 			shared[e.first.Write] = append(keys, e)
 		}
 	}

@@ -2,7 +2,6 @@ package undo
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 
 	"diskv/cmd/internal/history"
@@ -114,26 +113,24 @@ func (o *takenOrigin) observe(at moment, value kv.Value, mark undomark.Mark) {
 	}
 }
 
-// followTakings finds the keys that may have the values which later writes have taken.
-func (p *plan) followTakings() error {
-	d := &p.derivations
-	d.ofTaken = d.newDescent()
+// followTakings returns the keys that may have the values which later writes have taken.
+func (p *plan) followTakings() (*descent, error) {
+	d := p.derivations.newDescent()
 	for name, o := range d.taken {
 		for _, t := range o.takings {
-			if err := p.followTaking(name, o.now, t); err != nil {
-				return err
+			if err := p.followTaking(d, name, o.now, t); err != nil {
+				return nil, err
 			}
 		}
 	}
-	return nil
+	return d, nil
 }
 
 // followTaking adds the keys that may have the value which one write has taken from a key, unless that has it again.
-func (p *plan) followTaking(name keyName, now kv.Value, t *taking) error {
+func (p *plan) followTaking(d *descent, name keyName, now kv.Value, t *taking) error {
 	if t.undone {
 		return nil
 	}
-	d := &p.derivations
 	origin := &entry{key: name.name, db: uint8(name.db), before: t.value, after: now}
 	origin.selected = &event{t.moment, t.write}
 	// The scripts of a queue name its stream of events, whose routine trims must not hold back all their keys.
@@ -149,20 +146,12 @@ func (p *plan) followTaking(name keyName, now kv.Value, t *taking) error {
 		}
 		flows = slices.DeleteFunc(flows, func(f *flow) bool { return slices.Contains(tied, f) || f.transfers(e) })
 	}
-	d.ofTaken.followFlows(origin, flows)
+	d.followFlows(origin, flows)
 	return nil
 }
 
-// holdOrphan reports a key that may have the value which a later write has taken from its origin, and returns whether it stays.
-func (u *Undo) holdOrphan(e *entry) (stays bool, _ error) {
-	if u.Overwrite {
-		return false, nil
-	}
-	origin, err := u.plan.derivations.ofTaken.originAtRisk(e)
-	if origin == nil {
-		return false, err
-	}
-	u.leave(e, fmt.Sprintf("it may have the only copy of a value, because a selected write has derived it from %v, which has lost that value in %v: "+
-		"widen the selection to that write, or add --overwrite, which discards this copy", origin, origin.selected.Write))
-	return true, nil
+// orphanOf returns the text of the conflict of a key that may have the value which a later write has taken from its origin.
+func orphanOf(origin *entry) remark {
+	return say("it may have the only copy of a value, because a selected write has derived it from %v, which has lost that value in %v: "+
+		"widen the selection to that write, or add --overwrite, which discards this copy", origin, origin.selected.Write)
 }

@@ -501,7 +501,6 @@ func (p *plan) forgetObservations() {
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has
 // room for the others. Neighbours share a database and a shard, and so a transaction. The keys of a unit follow its first one.
 func (p *plan) sorted() []*entry {
-	byKey := func(x, y *entry) int { return cmp.Or(cmp.Compare(x.db, y.db), strings.Compare(x.key, y.key)) }
 	var leaders []*entry
 	for e := range p.each {
 		if e.unit != nil {
@@ -522,7 +521,7 @@ func (p *plan) sorted() []*entry {
 		run := []*entry{e}
 		if e.unit != nil {
 			run = e.unit.members
-			slices.SortFunc(run, byKey)
+			slices.SortFunc(run, compareNames)
 		}
 		markEarly(run)
 		b := bucket{run[0].early, run[0].db, run[0].shard}
@@ -533,12 +532,16 @@ func (p *plan) sorted() []*entry {
 	for _, early := range []bool{true, false} {
 		for _, b := range order {
 			if b.early == early {
-				slices.SortFunc(buckets[b], byKey)
+				slices.SortFunc(buckets[b], compareNames)
 				all = appendRuns(all, buckets[b])
 			}
 		}
 	}
 	return all
+}
+
+func compareNames(x, y *entry) int {
+	return cmp.Or(cmp.Compare(x.db, y.db), strings.Compare(x.key, y.key))
 }
 
 // markEarly marks the entries of a run that frees memory.

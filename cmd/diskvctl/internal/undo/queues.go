@@ -4,169 +4,240 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
+	"diskv/kv"
 )
-
-// BullMQ names its jobs by a counter. If that begins anew, new jobs take the names of old ones, and an undo in place mixes
-// them up. So the counter returns first, and the undo stops if a producer was faster. The way out is a copy under another
-// prefix, but the jobs of a flow name each other by their whole keys, which a copy keeps.
 
 // ErrMixesJobs is the refusal for a counter of job ids that has begun anew. A repeated undo does not help.
 var ErrMixesJobs = errors.New("the undo would mix old and new jobs")
 
-// jobQueues has what a plan knows of the queues of BullMQ.
+// jobQueues joins what package jobs knows to the keys of a plan.
 type jobQueues struct {
-	counters   []*entry             // deleted ones, as far as they are not reported
-	flows      []*entry             // the sets of the parents that wait for their children
-	byName     map[queueName]*entry // the counters of all queues
-	connected  [][]*entry           // the deleted counters of queues that flows connect; see flows.go
-	severalDBs bool                 // the plan has keys in several databases
+	jobs.Queues
+	counters   map[*jobs.Queue]*entry // the deleted ones; none for Into
+	away       []*jobs.Queue          // reported as such that only a copy can return
+	severalDBs bool                   // the plan has keys in several databases
 }
 
-// findQueues marks the keys of the plan that belong to a queue.
-func (p *plan) findQueues() (q jobQueues, _ error) {
-	q.byName = map[queueName]*entry{}
+// Find returns a key of the plan.
+func (p *plan) Find(db int, name string) (jobs.Key, bool) {
+	if e := p.keys[db][p.prefix+name]; e != nil {
+		return e.asJobKey(), true
+	}
+	return jobs.Key{}, false
+}
+
+// All yields the keys of the plan.
+func (p *plan) All(yield func(jobs.Key) bool) {
+	for e := range p.each {
+		if !yield(e.asJobKey()) {
+			return
+		}
+	}
+}
+
+func (e *entry) asJobKey() jobs.Key {
+	return jobs.Key{DB: int(e.db), Name: e.key[e.prefix:], Before: e.before, Deleted: !e.after.Exists(), Write: e.first.Position, Time: e.first.Time}
+}
+
+// findQueues gives each key of the plan its queue.
+func (p *plan) findQueues() (qs jobQueues, err error) {
+	qs.Queues, err = jobs.Find(p)
+	qs.counters = map[*jobs.Queue]*entry{}
+	for e := range p.each {
+		e.queue = qs.Of(int(e.db), e.key)
+		if e.countsIDs() {
+			qs.counters[e.queue] = e
+		}
+	}
 	databases := 0
 	for _, entries := range &p.keys {
 		databases += min(len(entries), 1)
-		names := map[string]bool{}
-		for key, e := range entries {
-			name, counts := strings.CutSuffix(key, ":id")
-			if !counts || !e.before.Exists() || entries[name+":meta"] == nil {
-				continue
-			}
-			names[name] = true
-			q.byName[e.queue()] = e
-			e.isCounter = true
-			e.countsIDs = !e.after.Exists()
-			if e.countsIDs {
-				q.counters = append(q.counters, e)
-			}
-		}
-		for key, e := range entries {
-			e.inQueue = len(names) > 0 && beginsWithOneOf(key, names)
-			if e.inQueue && e.before.Exists() && strings.HasSuffix(key, ":waiting-children") {
-				q.flows = append(q.flows, e)
-			}
-		}
 	}
-	q.severalDBs = databases > 1
-	byKey := func(a, b *entry) int { return strings.Compare(a.key, b.key) }
-	slices.SortFunc(q.counters, byKey)
-	slices.SortFunc(q.flows, byKey)
-	err := q.connectQueues(p)
-	return q, err
+	qs.severalDBs = databases > 1
+	return qs, err
 }
 
-// jobRecords end the names of the collections from which no worker takes a job. A worker that finishes one needs them,
-// to release its parent or to plan its repetition.
-var jobRecords = []string{"dependencies", "waiting-children", "unsuccessful", "repeat", "completed", "failed", "logs", "events"}
+// isCounter reports whether the key is the counter of a queue, or its copy.
+func (e *entry) isCounter() bool { return e.queue != nil && e.key[e.prefix:] == e.queue.Counter.Name }
 
-// describesJobs reports whether the key is such a collection of a queue.
-func (e *entry) describesJobs() bool {
-	return e.inQueue && slices.Contains(jobRecords, e.key[strings.LastIndexByte(e.key, ':')+1:])
-}
+// countsIDs reports whether the key is the deleted counter of a queue, which returns in place.
+func (e *entry) countsIDs() bool { return e.isCounter() && e.queue.Counter.Deleted && !e.copies }
 
-// beginsWithOneOf reports whether a key begins with one of some names and a colon.
-func beginsWithOneOf(key string, names map[string]bool) bool {
-	for i := range len(key) {
-		if key[i] == ':' && names[key[:i]] {
-			return true
-		}
-	}
-	return false
-}
-
-// queueName identifies a queue.
-type queueName struct {
-	db   uint8
-	name string
-}
-
-// queue returns the queue of a counter.
-func (e *entry) queue() queueName { return queueName{e.db, strings.TrimSuffix(e.key, ":id")} }
-
-// dropCounter takes a counter that stays for another reason out of those that checkCounters reports.
-func (q *jobQueues) dropCounter(e *entry) {
-	q.counters = slices.DeleteFunc(q.counters, func(counter *entry) bool { return counter == e })
-}
-
-// stayingCounters has the counters of job ids that do not return.
-type stayingCounters map[queueName]*entry
-
-// staying returns the counters that are conflicts, and that checkCounters has not reported yet.
-func (q *jobQueues) staying() stayingCounters {
-	counters := stayingCounters{}
-	for _, e := range q.counters {
-		if e.stays && !e.skipped {
-			counters[e.queue()] = e
-		}
-	}
-	return counters
-}
-
-// queueOf returns what a map has for the queue to which a key belongs, or nil.
-func queueOf[T any](queues map[queueName]*T, e *entry) *T {
-	for i := range len(e.key) {
-		if e.key[i] != ':' {
-			continue
-		}
-		if found := queues[queueName{e.db, e.key[:i]}]; found != nil {
-			return found
-		}
-	}
-	return nil
-}
-
-// flags returns the flags that copy the queue of a counter, and no other key.
-func (q *jobQueues) flags(counter *entry) string {
-	flags := "--prefix " + history.ShellWord(strings.TrimSuffix(counter.key, "id"))
-	if q.severalDBs {
-		flags += fmt.Sprint(" --db ", counter.db)
+// flags returns the flags that copy a queue, and no other key.
+func (qs *jobQueues) flags(q *jobs.Queue) string {
+	flags := "--prefix " + history.ShellWord(q.Prefix())
+	if qs.severalDBs {
+		flags += fmt.Sprint(" --db ", q.Counter.DB)
 	}
 	return flags + " --into old:"
 }
 
-// advice returns the next step for the queue of a counter that stays.
-func (q *jobQueues) advice(counter *entry) string {
-	return q.flags(counter) + " restores this queue under another name"
-}
-
-// holdJobs reports a key whose queue's counter does not return, and returns whether it is one. That counter has yet to reach
-// the ids of old jobs, and a new job with such an id would run twice.
-func (u *Undo) holdJobs(e *entry, counters stayingCounters) (stays bool) {
-	counter := queueOf(counters, e)
-	if counter == nil || e.transient {
-		return false
+// adviceForQueue returns the next step for a queue whose counter stays.
+func (u *Undo) adviceForQueue(q *jobs.Queue) remark {
+	if r := u.returnedQueues()[q]; r != nil {
+		return say("another undo has already returned its queue, with the counter %v", r)
 	}
-	u.awaitsMerge = true
-	u.leave(e, fmt.Sprintf("held back by %v, because old and new jobs would share ids; %s", counter, u.queues.advice(counter)))
-	return true
+	return say("%s restores this queue under another name", u.queues.flags(q))
 }
 
-// checkCounters reports the counters that have become conflicts since its last call, and returns an error for them if refuse is set.
-// With limited, it also does so for a counter that has begun anew after the preview.
-func (q *jobQueues) checkCounters(t *tally, refuse, limited bool) error {
-	var moved []*entry
-	for _, e := range q.counters {
-		if e.stays {
-			refuse = refuse || limited && e.late != nil && !e.previewed
-			moved = append(moved, e)
-			t.find(e.finding(Note, "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place "+
-				"can finish them all: restore only this queue with "+q.flags(e)+" in place of any other --key or --prefix, and put old: before the prefix of a worker"))
+// requireQueues lets the keys of a queue return only once, only with their counter, and only with the queues that flows connect.
+// A counter that has begun anew has yet to reach the ids of old jobs, and a new job with such an id would run twice.
+func (u *Undo) requireQueues(g *graph, entries []*entry) {
+	conditions := map[*jobs.Queue][]condition{}
+	returned := u.returnedQueues()
+	for _, q := range u.queues.All {
+		if r := returned[q]; r != nil {
+			once := g.condition(needs.Returned, 0, because(say(
+				"another undo has already returned its queue, with the counter %v, so its jobs would run twice; --force returns it anyway", r)))
+			once.fail()
+			conditions[q] = append(conditions[q], once)
+		}
+		counter := u.queues.counters[q]
+		if counter == nil || counter.outcome == isDone || counter.settled && !counter.stays {
+			continue
+		}
+		advice := u.adviceForQueue(q)
+		ids := g.condition(needs.Counter, needs.ForcedMerge, because(say("held back by %v, because old and new jobs would share ids", counter).and(advice)))
+		ids.needsKey(counter)
+		flows := g.condition(needs.Flow, needs.ForcedMerge, func(partner *entry) remark {
+			return say("held back by %v, because flows connect their queues", partner).and(advice)
+		})
+		for _, other := range q.Connected {
+			if partner := u.queues.counters[other]; other != q && (partner.outcome != isDone || returned[other] != nil) {
+				flows.needs(g.counterOrCopy(partner, returned[other] != nil))
+			}
+		}
+		conditions[q] = append(conditions[q], ids, flows)
+	}
+	for _, e := range entries {
+		if !e.isPending() {
+			continue
+		}
+		for _, c := range conditions[e.queue] {
+			c.guard(e)
 		}
 	}
-	if len(moved) == 0 {
+}
+
+// counterOrCopy returns a node that stays if a counter does not return in place.
+func (g *graph) counterOrCopy(counter *entry, copied bool) needs.Node {
+	if copied {
+		return g.add(needs.Stays, node{key: counter})
+	}
+	return g.key(counter)
+}
+
+// noteAwayQueues reports the queues that have come to need a copy since its last call. It returns the counters that have begun anew.
+func (u *Undo) noteAwayQueues() (restarted []*entry) {
+	qs, returned := &u.queues, u.returnedQueues()
+	for _, q := range qs.All {
+		counter := qs.counters[q]
+		if counter == nil || !counter.stays || returned[q] != nil || slices.Contains(qs.away, q) {
+			continue
+		}
+		qs.away = append(qs.away, q)
+		why := "flows connect this queue with one that stays away, and their jobs find each other only under one prefix: restore this queue with %s too"
+		if counter.heldBy != needs.Flow {
+			restarted = append(restarted, counter)
+			why = "this counter of job ids has begun anew, as in BullMQ, so new jobs take the names of old ones, and no undo in place " +
+				"can finish them all: restore only this queue with %s in place of any other --key or --prefix, and put old: before the prefix of a worker"
+		}
+		u.tally.find(counter.finding(Note, why, qs.flags(q)).risking(SharedIDs, 1).alone())
+		u.noteJobs(nil, q.NoteOnFlows())
+	}
+	return restarted
+}
+
+// checkCounters reports the queues that stay away, and returns an error for those with new ids if refuse is set.
+// With limited, it also does so for a counter that has begun anew after the preview.
+func (u *Undo) checkCounters(refuse, limited bool) error {
+	restarted := u.noteAwayQueues()
+	restartedAfterPreview := slices.ContainsFunc(restarted, func(e *entry) bool { return e.late != nil && !e.previewed })
+	if limited && restartedAfterPreview {
+		refuse = true
+	}
+	if len(restarted) == 0 || !refuse {
 		return nil
 	}
-	q.counters = slices.DeleteFunc(q.counters, func(e *entry) bool { return e.stays })
-	q.noteFlows(t)
-	if !refuse {
-		return nil
-	}
+	q := restarted[0].queue
 	return fmt.Errorf("%w of %s, such as %.100q: copy each one as with %s, select other keys with --prefix, or accept that with --merge --force",
-		ErrMixesJobs, cli.Count(len(moved), "queue"), moved[0].queue().name, q.flags(moved[0]))
+		ErrMixesJobs, cli.Count(len(restarted), "queue"), q.Name, u.queues.flags(q))
+}
+
+// noteJobs reports a note of package jobs. The key and the note may be nil.
+func (u *Undo) noteJobs(e *entry, n *jobs.Note) {
+	if n == nil {
+		return
+	}
+	f := Finding{Kind: Note, Text: n.Text, Risk: NeverRun, Count: n.Jobs}
+	if n.Again {
+		f.Risk = RunAgain
+	}
+	if e != nil {
+		f.DB = int(e.db)
+		f.Key = []byte(e.key)
+	}
+	u.tally.find(f)
+}
+
+// noteReturningJobs tells of the jobs that run again, or not at all, once a key is back.
+func (u *Undo) noteReturningJobs(e *entry) error {
+	switch {
+	case e.deletes() || !e.before.Exists():
+	case e.queue != nil:
+		n, err := e.queue.NoteOnReturn(e.asJobKey(), e.copies)
+		u.noteJobs(e, n)
+		return err
+	case !e.copies && e.shrank && e.lostType == kv.TypeHash && jobs.HasReservedTasks(u.plan, int(e.db), e.key):
+		tasks, err := e.returningContent()
+		u.noteJobs(e, jobs.NoteOnReservedTasks(len(tasks)))
+		return err
+	}
+	return nil
+}
+
+// notesOnCopies returns what the copies of the queues cannot finish.
+func (u *Undo) notesOnCopies() ([]*jobs.Note, error) {
+	copied := slices.DeleteFunc(slices.Clone(u.queues.All), func(q *jobs.Queue) bool {
+		return u.plan.keys[q.Counter.DB][u.Into+q.Counter.Name].stays
+	})
+	notes, err := u.queues.NotesOnCopies(u.plan, copied, u.Into)
+	for _, q := range copied {
+		notes = append(notes, q.NoteOnFlows())
+	}
+	return notes, err
+}
+
+// observeStub records a client's write that creates a deleted job again, without its data.
+func (e *entry) observeStub(c *history.Change) (err error) {
+	if recreates := !c.Before.Exists() && c.After.Exists(); recreates && !e.stubbed && !e.after.Exists() {
+		e.stubbed, err = jobs.IsStub(e.before, c.After)
+	}
+	return err
+}
+
+// noteStubs tells of the jobs that a client has written while they were deleted, unless an earlier undo has returned them.
+func (u *Undo) noteStubs() error {
+	var keys []string
+	for e := range u.plan.each {
+		if !e.stubbed {
+			continue
+		}
+		st, err := e.standing()
+		if err != nil {
+			return err
+		}
+		if st.outstanding(st.merged()) != nil {
+			keys = append(keys, e.key)
+		}
+	}
+	if len(keys) > 0 {
+		u.noteJobs(nil, jobs.NoteOnStubs(keys))
+	}
+	return nil
 }

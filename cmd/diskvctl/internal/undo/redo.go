@@ -51,23 +51,23 @@ func (st *standing) mergeOfEarlierWrite(first moment) *step {
 	return nil
 }
 
-// obstacleOfRedo returns the text of a conflict if a merge has reversed an undo of the selected writes, or "".
-func (e *entry) obstacleOfRedo(st *standing) string {
+// obstacleOfRedo returns the text of a conflict if a merge has reversed an undo of the selected writes, or nothing.
+func (e *entry) obstacleOfRedo(st *standing) remark {
 	if st.redo == nil || e.copies {
-		return ""
+		return remark{}
 	}
-	return "the merge in " + st.redo.write.Place() + " has reversed an earlier undo, so the log does not tell what is left to take back: " +
-		"undo that merge first, with --slot; " + adviceInto
+	return say("the merge in %s has reversed an earlier undo, so the log does not tell what is left to take back: "+
+		"undo that merge first, with --slot; "+adviceInto, st.redo.write.Place())
 }
 
-// obstacleToRedo returns the text of a conflict if the elements that a selected undo has removed may be back already, or "".
-func (e *entry) obstacleToRedo(st *standing) string {
+// obstacleToRedo returns the text of a conflict if the elements that a selected undo has removed may be back already, or nothing.
+func (e *entry) obstacleToRedo(st *standing) remark {
 	if !e.first.isUndo || !e.shrank {
-		return ""
+		return remark{}
 	}
 	merge := st.mergeOfEarlierWrite(e.first.moment)
 	if merge == nil {
-		return ""
+		return remark{}
 	}
-	return "the merge in " + merge.write.Place() + " may have returned the elements that the selected undo has removed; " + adviceInto
+	return say("the merge in %s may have returned the elements that the selected undo has removed; "+adviceInto, merge.write.Place())
 }

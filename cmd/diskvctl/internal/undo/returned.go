@@ -2,8 +2,8 @@ package undo
 
 import (
 	"fmt"
-	"strings"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
@@ -63,7 +63,7 @@ func (p *plan) noteReturns(v *visit, mark undomark.Mark) {
 		}
 		r := &returnedKey{Write: v.described(), of: e, name: name.name, inPlace: !copies, late: p.preview.missesSlot(v.group, v.Slot)}
 		p.returns.keys[name] = r
-		if strings.HasSuffix(e.key, ":id") {
+		if jobs.MayCountIDs(e.key) {
 			p.returns.counters[name] = r
 		}
 	}
@@ -96,32 +96,14 @@ func (p *plan) returnedBy(mark undomark.Mark, key keyName, value kv.Value) *entr
 }
 
 // returnedQueues returns the queues that must stay, because another undo has returned them.
-func (u *Undo) returnedQueues() map[queueName]*returnedKey {
-	queues := map[queueName]*returnedKey{}
+func (u *Undo) returnedQueues() map[*jobs.Queue]*returnedKey {
+	queues := map[*jobs.Queue]*returnedKey{}
 	for _, r := range u.plan.returns.counters {
-		if r.of.isCounter && (!u.Force || r.late) {
-			queues[r.of.queue()] = r
+		if r.of.isCounter() && (!u.Force || r.late) {
+			queues[r.of.queue] = r
 		}
 	}
 	return queues
-}
-
-// adviceForCounter returns the next step for a counter of job ids that is a conflict.
-func (u *Undo) adviceForCounter(e *entry) string {
-	if r := u.returnedQueues()[e.queue()]; r != nil {
-		return fmt.Sprintf("another undo has already returned its queue, with the counter %v", r)
-	}
-	return u.queues.advice(e)
-}
-
-// holdReturned reports a key of a queue that another undo has returned, and returns whether it is one.
-func (u *Undo) holdReturned(e *entry, queues map[queueName]*returnedKey) (stays bool) {
-	r := queueOf(queues, e)
-	if r == nil || e.transient {
-		return false
-	}
-	u.leave(e, fmt.Sprintf("another undo has already returned its queue, with the counter %v, so its jobs would run twice; --force returns it anyway", r))
-	return true
 }
 
 // noteReturned tells of the pending keys that another undo has returned.
@@ -147,6 +129,6 @@ func (u *Undo) noteReturned() {
 		return
 	}
 	example := describeKey(int(first.of.db), first.of.key[first.of.prefix:])
-	u.tally.find(Finding{Kind: Note, Text: fmt.Sprintf("another undo has already returned %s, such as %s %v; this one returns them a second time, "+
+	u.tally.find(Finding{Kind: Note, Risk: RunAgain, Count: count, Text: fmt.Sprintf("another undo has already returned %s, such as %s %v; this one returns them a second time, "+
 		"so jobs run twice if workers take both: --key and --prefix select fewer keys", cli.Count(count, "key"), example, first)})
 }

@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"fmt"
 	"slices"
 
 	"diskv/cmd/internal/cli"
@@ -67,8 +66,8 @@ func (u *Undo) reviewRestore(e *entry) {
 			continue
 		}
 		if missed != nil {
-			u.tally.find(e.finding(Unplanned, fmt.Sprintf("a client has added members that it already had, in slot %v during the undo, "+
-				"and the restore may have removed them: diskvlog history shows that write, so that you can repeat it", missed.end)))
+			u.tally.find(e.finding(Unplanned, "a client has added members that it already had, in slot %v during the undo, "+
+				"and the restore may have removed them: diskvlog history shows that write, so that you can repeat it", missed.end))
 		}
 		return
 	}
@@ -91,7 +90,7 @@ func (u *Undo) reviewMerge(e *entry) error {
 	}
 	contested := len(slices.DeleteFunc(l.contested, func(at moment) bool { return !st.holds(at) }))
 	if contested > 0 && e.taken == 0 {
-		u.tally.find(e.finding(Unplanned, "a client has added and removed "+cli.Count(contested, "lost element")+" during the undo, and the merge has returned them"))
+		u.tally.find(e.finding(Unplanned, "a client has added and removed %s during the undo, and the merge has returned them", cli.Count(contested, "lost element")))
 	}
 	if e.lostType != kv.TypeStream || !l.merged.Exists() {
 		return nil
@@ -111,27 +110,26 @@ func (u *Undo) reviewMerge(e *entry) error {
 	switch {
 	case l.leftOut > leftOut:
 		u.tally.takeBackElements(l.leftOut - leftOut)
-		u.tally.find(e.finding(Unplanned, "a client has used the IDs of "+cli.Count(l.leftOut-leftOut, "lost element")+" during the undo, and its entries stay; "+adviceInto))
+		u.tally.find(e.finding(Unplanned, "a client has used the IDs of %s during the undo, and its entries stay; "+adviceInto, cli.Count(l.leftOut-leftOut, "lost element")))
 	case l.anew:
 		u.tally.find(e.finding(Unplanned, idsBeganAnew+", during the undo: check its producers, and the positions of its consumer groups"))
 	case passed > e.passed:
-		u.tally.find(e.finding(Unplanned, fmt.Sprintf("a consumer group has read on during the undo, and will not get the returning entries from %v to %v "+
-			"that it has passed; XGROUP SETID makes it read them, and the later ones again", entries[0].ID, entries[len(entries)-1].ID)))
+		u.tally.find(e.finding(Unplanned, "a consumer group has read on during the undo, and will not get the returning entries from %v to %v "+
+			"that it has passed; XGROUP SETID makes it read them, and the later ones again", entries[0].ID, entries[len(entries)-1].ID))
 	}
 	return nil
 }
 
 // noteHalfUndone reports a unit that has become a conflict after the undo has written some of its keys. A merge that has left
 // elements out has a finding of its own.
-func (u *Undo) noteHalfUndone(run []*entry) {
-	unit := run[0].unit
-	if u.Partial || unit == nil || unit.blocker == nil || unit.blocker.settled || unit.blocker.skipped {
+func (u *Undo) noteHalfUndone(unit *unit) {
+	if unit.blocker.settled || unit.blocker.skipped {
 		return
 	}
 	i := slices.IndexFunc(unit.members, func(e *entry) bool { return e.settled && !e.refused })
 	if i < 0 || slices.ContainsFunc(unit.members, (*entry).mergesInPart) {
 		return
 	}
-	u.tally.find(unit.blocker.finding(Unplanned, fmt.Sprintf("it has become a conflict after the undo of %v, so their write is undone only in part, "+
-		"and both keys may have the moved elements: remove those from this one", unit.members[i])))
+	u.tally.find(unit.blocker.finding(Unplanned, "it has become a conflict after the undo of %v, so their write is undone only in part, "+
+		"and both keys may have the moved elements: remove those from this one", unit.members[i]))
 }

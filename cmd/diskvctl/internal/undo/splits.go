@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
@@ -129,7 +130,7 @@ func (u *Undo) takeJoints() error {
 
 // isDiscarded reports whether the undo removes the effect of the part. To leave an independent key absent removes nothing.
 func (part jointPart) isDiscarded() bool {
-	return part.overwrites && (part.unit != nil || !part.needsNoWrite)
+	return part.overwrites && (part.unit != nil || !part.absent)
 }
 
 // remains reports whether the undo leaves an effect of the part.
@@ -141,8 +142,8 @@ func (w *jointWrite) isSplit() bool {
 	return w.indivisible && remains && slices.ContainsFunc(w.parts, jointPart.isDiscarded)
 }
 
-// describeSplit names a split write, and the keys on which it stays.
-func (w *jointWrite) describeSplit() string {
+// describeSplit names a split write, and the keys on which it stays. If it has none so far, that is the blocker.
+func (w *jointWrite) describeSplit(blocker *entry) string {
 	keys, count := w.firstOther, w.others
 	for _, part := range w.parts {
 		if !part.remains() {
@@ -153,91 +154,40 @@ func (w *jointWrite) describeSplit() string {
 		}
 		count++
 	}
+	if count == 0 {
+		keys = blocker.String()
+	}
 	if count > 1 {
 		keys += " and " + cli.Count(count-1, "other key")
 	}
 	return fmt.Sprintf("only a part of %v, whose change of %s stays", w.Write, keys)
 }
 
-// holdSplits reports the keys whose overwrite would split a write as conflicts, and returns the other pending keys.
-func (u *Undo) holdSplits(pending []*entry) (_ []*entry, err error) {
-	if u.Partial {
-		return pending, nil
-	}
-	for u.leaveSplitKeys() {
-		pending, err = u.dropStaying(pending)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return pending, nil
-}
-
-// dropStaying reports the keys that new conflicts hold back, and returns the pending keys without both.
-func (u *Undo) dropStaying(pending []*entry) (rest []*entry, err error) {
-	for run := range runs(pending) {
-		kept := slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return e.stays || e.transient && e.unit.blocker != nil })
-		if unit := run[0].unit; unit != nil && unit.blocker != nil {
-			kept, err = u.holdBack(kept)
-		}
-		if err != nil {
-			return nil, err
-		}
-		rest = append(rest, kept...)
-	}
-	return u.holdQueues(rest)
-}
-
-// leaveSplitKeys makes a conflict of each key that would lose a part of a write, and returns whether there was one. The other
-// later writes of that key and of its unit then stay too, so they may hold back further keys.
-func (u *Undo) leaveSplitKeys() (found bool) {
-	writesOf := map[*entry][]*jointWrite{}
-	for _, w := range u.joints {
-		for _, part := range w.parts {
-			writesOf[part.entry] = append(writesOf[part.entry], w)
-		}
-	}
-	for open := slices.Clone(u.joints); len(open) > 0; open = open[1:] {
-		w := open[0]
-		if !w.isSplit() {
-			continue
-		}
-		found = true
-		text := "--overwrite would discard " + w.describeSplit() + "; select that write too, or add --partial; " + adviceInto
-		for _, part := range w.parts {
-			if !part.isDiscarded() {
-				continue
-			}
-			for _, e := range u.leaveSplitKey(part.entry, text) {
-				open = append(open, writesOf[e]...)
-			}
-		}
-	}
-	return found
-}
-
-// leaveSplitKey reports a conflict, and returns the keys that keep their later writes because of it.
-func (u *Undo) leaveSplitKey(e *entry, text string) []*entry {
-	if e.skipped {
-		e.skipped = false
-		u.tally.report.Done--
-	}
-	u.awaitsMerge = true
-	u.leave(e, text)
-	if e.unit == nil {
-		return []*entry{e}
-	}
-	u.spareHeldBack(e.unit.members)
-	return e.unit.members
-}
-
-// spareHeldBack spares the keys of a unit that stays, also those that need no write.
-func (u *Undo) spareHeldBack(run []*entry) {
-	if u.Partial || run[0].unit == nil || run[0].unit.blocker == nil {
+// requireWholeDiscard lets a key lose a later write only if all other keys of that write lose it too.
+func (g *graph) requireWholeDiscard(w *jointWrite, partial bool) {
+	if !w.indivisible || partial {
 		return
 	}
-	for _, e := range run {
-		u.spare(e)
+	whole := g.condition(needs.Split, needs.Partial, func(blocker *entry) remark {
+		return say("--overwrite would discard %s; select that write too, or add --partial; "+adviceInto, w.describeSplit(blocker))
+	})
+	if w.others > 0 || slices.ContainsFunc(w.parts, jointPart.remains) {
+		whole.fail()
+	}
+	for _, part := range w.parts {
+		if part.isDiscarded() {
+			whole.guard(part.entry)
+		}
+		if !part.overwrites || part.idle {
+			continue
+		}
+		loses := g.link() // a key that needs no write keeps its later ones if its unit stays
+		g.nodes[loses.node].key = part.entry
+		loses.needsKey(part.entry)
+		if part.unit != nil {
+			loses.needs(g.units[part.unit].node)
+		}
+		whole.needs(loses.node)
 	}
 }
 
@@ -246,7 +196,7 @@ func (u *Undo) spareHeldBack(run []*entry) {
 func (u *Undo) listOverwrites() {
 	for _, o := range u.unlisted {
 		if o.overwrites {
-			u.tally.find(o.finding(Overwritten, o.conflict.asConflict()))
+			u.tally.find(o.finding(Overwritten, "%s", o.conflict.asConflict()))
 		}
 	}
 	u.unlisted = nil
@@ -256,7 +206,7 @@ func (u *Undo) listOverwrites() {
 		}
 		w.named = true
 		loser := w.parts[slices.IndexFunc(w.parts, jointPart.isDiscarded)]
-		u.tally.find(loser.finding(Split, "--overwrite discards "+w.describeSplit()+"; to take it back whole, select it too"))
+		u.tally.find(loser.finding(Split, "--overwrite discards %s; to take it back whole, select it too", w.describeSplit(nil)))
 	}
 }
 
@@ -285,16 +235,8 @@ func (u *Undo) Discarded() int64 {
 	return writes
 }
 
-// discard counts the later writes that the restore of a key discards.
-func (u *Undo) discard(e *entry, writes int64) {
-	u.discarded += writes - e.discarded
-	e.discarded = writes
-	e.overwrites = true
-}
-
-// spare takes the later writes of a key out of the count of the discarded ones.
-func (u *Undo) spare(e *entry) {
-	u.discarded -= e.discarded
-	e.discarded = 0
-	e.overwrites = false
+// countDiscarded updates the count of the discarded writes after a ruling on a key.
+func (u *Undo) countDiscarded(e *entry) {
+	u.discarded += e.discards - e.discarded
+	e.discarded = e.discards
 }

@@ -32,7 +32,7 @@ func stageOf(e *entry, moved stranded) (int, error) {
 	}
 	holds, err := moved.heldBy(e)
 	switch {
-	case e.countsIDs:
+	case e.countsIDs():
 		return restoringCounter, err
 	case holds, e.derived && !e.merges:
 		return releasing, err

@@ -2,7 +2,6 @@ package undo
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +14,7 @@ import (
 // returns groups to their former ones. Both can hide entries from a group, so the plan names these.
 
 // noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
-func (u *Undo) noteGroups(e *entry) error {
+func (e *entry) noteGroups() error {
 	present := new(stream.Content)
 	if e.now.Exists() {
 		item, err := e.now.Load()
@@ -26,15 +25,15 @@ func (u *Undo) noteGroups(e *entry) error {
 	}
 	returning := e.lost.streamContent()
 	for i := range returning.Groups {
-		u.noteSkipped(e, &returning.Groups[i], present)
+		e.noteSkipped(&returning.Groups[i], present)
 	}
 	entries := returning.Entries
 	for _, g := range present.Groups {
 		passed := countUpTo(entries, g.Last)
 		e.passed += passed
 		if passed > 0 {
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
-				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)))
+			e.note(Note, "consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
+				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)
 		}
 		i := slices.IndexFunc(e.lost.renewed, func(former stream.GroupContent) bool { return bytes.Equal(former.Name, g.Name) })
 		if i < 0 {
@@ -44,11 +43,11 @@ func (u *Undo) noteGroups(e *entry) error {
 		switch again := countUpTo(entries, former.Last) - passed; {
 		case again <= 0:
 		case len(g.Pending) == 0:
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
-				g.Name, former.Last, len(former.Pending))))
+			e.note(Note, "consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
+				g.Name, former.Last, len(former.Pending))
 		default:
-			u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q is behind its former position, and will get %d of the returning entries again; "+
-				"to skip them, set its position to %v with XGROUP SETID before the undo", g.Name, again, former.Last)))
+			e.note(Note, "consumer group %.100q is behind its former position, and will get %d of the returning entries again; "+
+				"to skip them, set its position to %v with XGROUP SETID before the undo", g.Name, again, former.Last)
 		}
 	}
 	return nil
@@ -64,7 +63,7 @@ func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
 
 // noteSkipped tells of a group that returns to a position beyond entries which its stream did not have then: those of
 // earlier losses, and present ones.
-func (u *Undo) noteSkipped(e *entry, former *stream.GroupContent, present *stream.Content) {
+func (e *entry) noteSkipped(former *stream.GroupContent, present *stream.Content) {
 	var position stream.ID
 	if i := slices.IndexFunc(present.Groups, func(g stream.GroupContent) bool { return bytes.Equal(g.Name, former.Name) }); i >= 0 {
 		if len(present.Groups[i].Pending) > 0 { // it stays where it is
@@ -84,9 +83,9 @@ func (u *Undo) noteSkipped(e *entry, former *stream.GroupContent, present *strea
 	if len(ids) == 0 {
 		return
 	}
-	u.tally.find(e.finding(Note, fmt.Sprintf("consumer group %.100q returns to a position beyond %s that the stream did not have then, from %v to %v, "+
+	e.note(Note, "consumer group %.100q returns to a position beyond %s that the stream did not have then, from %v to %v, "+
 		"and will not get them; XGROUP SETID makes it read them, and the later ones again",
-		former.Name, cli.Count(len(ids), "element"), slices.MinFunc(ids, stream.ID.Compare), slices.MaxFunc(ids, stream.ID.Compare))))
+		former.Name, cli.Count(len(ids), "element"), slices.MinFunc(ids, stream.ID.Compare), slices.MaxFunc(ids, stream.ID.Compare))
 }
 
 // markOlder records, for the groups that the last collected loss has added, where the elements of the older losses begin.

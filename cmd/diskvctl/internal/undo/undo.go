@@ -7,6 +7,8 @@
 // A guard also fails for harmless reasons: expiry, eviction, a shard move, or many removals of other keys. So a failed guard
 // decides nothing. The undo reads on in the log, which tells the cause, and tries the remaining keys in another round.
 //
+// The plan learns facts from the log (plan.go), decides on them (decide.go), and the writer carries that out (write.go).
+//
 // Invariants:
 //  1. Only the log makes a key a conflict.
 //  2. Each write that replaces or deletes watches its keys since a slot up to which the plan has seen all their changes.
@@ -28,7 +30,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"sync"
 	"time"
 
 	"diskv/client"
@@ -56,49 +57,6 @@ type Options struct {
 	// Found gets each finding, and Progress the number of keys that are dealt with. One goroutine at a time calls them.
 	Found    func(Finding)
 	Progress func(done, total int64)
-}
-
-// Kind is the reason for a finding.
-type Kind string
-
-// The kinds of findings.
-const (
-	Conflict    Kind = "conflict"     // changed since, and left alone or only merged
-	Overwritten Kind = "overwritten"  // changed since, and taken back anyway
-	Split       Kind = "split"        // it loses a later write, which stays on other keys
-	Expired     Kind = "expired"      // the former deadline has passed
-	Refused     Kind = "refused"      // the group does not take the former value
-	NeverUndone Kind = "never undone" // such as a change of users
-	Unplanned   Kind = "unplanned"    // changed after the plan, so it gets less than that has said
-	Note        Kind = "note"
-)
-
-// Finding is something that does not simply return to its former state.
-type Finding struct {
-	Kind Kind
-	DB   int
-	Key  []byte // nil: Text names the subject
-	Text string
-}
-
-// Report counts keys, unless a field says otherwise.
-type Report struct {
-	Restored  int64 `json:"restored"`
-	Deleted   int64 `json:"deleted"`
-	Fields    int64 `json:"deleted_fields"` // of restored hashes, because their former deadlines have passed
-	Merged    int64 `json:"merged"`
-	Elements  int64 `json:"elements"`  // that return to the merged keys
-	Done      int64 `json:"done"`      // by an earlier run, or absent then and now
-	Expired   int64 `json:"expired"`   // neither restored nor deleted
-	Conflicts int64 `json:"conflicts"` // also indexes and libraries
-	Refused   int64 `json:"refused"`   // the same
-	Unplanned int64 `json:"unplanned"` // whose write has ended otherwise than the plan has said
-	Indexes   int64 `json:"indexes"`
-	Libraries int64 `json:"libraries"`
-	Evicted   int64 `json:"evicted"` // by the group, during the undo
-
-	// MergedConflicts are both in Merged and in Conflicts, because they keep what the selected writes have added or replaced.
-	MergedConflicts int64 `json:"-"`
 }
 
 // Undo is one undo. Its methods are for one goroutine, in the order Select, Plan, Apply.
@@ -137,6 +95,7 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 		u.queues, err = u.plan.findQueues()
 	}
 	if err == nil && o.Into != "" {
+		clear(u.queues.counters)
 		err = u.plan.rename(o.Into, u.view.sharded())
 	}
 	if err == nil && o.Into != "" {
@@ -159,52 +118,15 @@ func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
+	if err := u.noteSelection(); err != nil {
+		return planned, err
+	}
 	if u.Into != "" {
-		u.queues.noteFlows(u.tally)
-	} else if err := u.plan.noteStubs(); err != nil {
-		return planned, err
-	}
-	u.plan.noteKept()
-	if u.Partial || u.Into != "" {
-		u.plan.noteCut()
-	}
-	u.plan.noteRemovedAgain()
-	for _, f := range u.plan.notes {
-		u.tally.find(f)
-	}
-	if err := u.tieDerived(); err != nil {
-		return planned, err
-	}
-	u.pending, err = u.sift(u.plan.sorted())
-	var incomplete []Finding
-	if err == nil && u.Into != "" {
-		incomplete, err = u.incompleteCopies() // before dropTaken forgets the hashes that an earlier run has copied
-	}
-	if err == nil && u.Into != "" {
-		u.pending, err = u.dropTaken(ctx, u.pending)
-	}
-	if err == nil {
-		err = u.takeJoints()
-	}
-	if err == nil {
-		u.pending, err = u.holdSplits(u.pending)
-	}
-	if err == nil {
-		u.pending, err = u.holdMoves(u.pending)
+		err = u.planCopies(ctx)
+	} else {
+		err = u.planInPlace()
 	}
 	if err != nil {
-		return planned, err
-	}
-	u.pending = u.tieDiscarded(u.pending)
-	u.listOverwrites()
-	u.noteRevivedCopies()
-	u.noteReturned()
-	u.noteReservedTasks()
-	u.noteUndoneAdditions()
-	for _, f := range incomplete {
-		u.tally.find(f)
-	}
-	if err := u.noteQueueStates(); err != nil {
 		return planned, err
 	}
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
@@ -221,7 +143,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
 	}
-	if err := u.queues.checkCounters(u.tally, u.Merge && !u.Force, u.Merge); err != nil {
+	if err := u.checkCounters(u.Merge && !u.Force, u.Merge); err != nil {
 		return planned, err
 	}
 	if err := u.writer.checkUnits(u.view, u.pending); err != nil {
@@ -231,6 +153,56 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 		return planned, err
 	}
 	return planned, u.checkMemory(u.view.survey)
+}
+
+// noteSelection tells what the selection leaves out.
+func (u *Undo) noteSelection() error {
+	u.plan.noteKept()
+	if u.Partial || u.Into != "" {
+		u.plan.noteCut()
+	}
+	u.plan.noteRemovedAgain()
+	for _, f := range u.plan.notes {
+		u.tally.find(f)
+	}
+	return u.noteStubs()
+}
+
+// planInPlace finds the pending keys, and puts them into units.
+func (u *Undo) planInPlace() error {
+	if err := u.tieDerived(); err != nil {
+		return err
+	}
+	if err := u.takeJoints(); err != nil {
+		return err
+	}
+	pending, err := u.decide(u.plan.sorted())
+	u.pending = u.tieDiscarded(pending)
+	u.listOverwrites()
+	if err != nil {
+		return err
+	}
+	return u.noteRisks()
+}
+
+// planCopies finds the pending keys for Into.
+func (u *Undo) planCopies(ctx context.Context) error {
+	pending, err := u.decide(u.plan.sorted())
+	if err != nil {
+		return err
+	}
+	notes, err := u.notesOnCopies() // before dropTaken forgets the hashes that an earlier run has copied
+	if err != nil {
+		return err
+	}
+	u.pending, err = u.dropTaken(ctx, pending)
+	if err == nil {
+		err = u.noteRisks()
+	}
+	for _, n := range notes {
+		u.noteJobs(nil, n)
+	}
+	return err
 }
 
 // Step is a key that an undo writes.
@@ -296,7 +268,8 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		u.review.collect(u.pending)
 		for _, e := range u.pending {
 			if e.refused {
-				u.spare(e)
+				e.spare()
+				u.countDiscarded(e)
 			}
 		}
 		if err != nil || w.written == int64(left) && len(u.review.waiting) == 0 {
@@ -311,7 +284,7 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := u.queues.checkCounters(u.tally, !u.Force, true); err != nil {
+		if err := u.checkCounters(!u.Force, true); err != nil {
 			return err
 		}
 		if len(u.pending) < left {
@@ -339,7 +312,7 @@ func (u *Undo) reconsider(ctx context.Context) (err error) {
 	if err := u.finishReview(); err != nil {
 		return err
 	}
-	pending, err := u.sift(u.pending)
+	pending, err := u.decide(u.pending)
 	if err != nil {
 		return err
 	}
@@ -354,78 +327,12 @@ func (u *Undo) reconsiderCopies(ctx context.Context) error {
 		return err
 	}
 	u.view = present
-	pending, err := u.sift(u.pending)
+	pending, err := u.decide(u.pending)
 	if err != nil {
 		return err
 	}
 	u.pending, err = u.dropTaken(ctx, pending)
 	return err
-}
-
-// count adds a key that is written.
-func (r *Report) count(e *entry) {
-	if e.transient {
-		return
-	}
-	switch {
-	case e.merges:
-		r.Merged++
-		r.Elements += int64(len(e.lost.elements) - e.taken)
-		if e.gained {
-			r.MergedConflicts++
-		}
-	case e.deletes():
-		r.Deleted++
-	default:
-		r.Restored++
-		r.Fields += int64(e.lapsedFields)
-	}
-}
-
-// tally collects the report from several goroutines.
-type tally struct {
-	mu     sync.Mutex
-	report Report
-	found  func(Finding)
-}
-
-// add increments a field of the report.
-func (t *tally) add(field *int64) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	*field++
-}
-
-// written counts a key that the group has taken.
-func (t *tally) written(e *entry) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.report.count(e)
-}
-
-// takeBackElements corrects the count of a merge that has returned fewer elements.
-func (t *tally) takeBackElements(n int) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.report.Elements -= int64(n)
-}
-
-// find counts a finding, and passes it on.
-func (t *tally) find(f Finding) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch f.Kind {
-	case Conflict:
-		t.report.Conflicts++
-	case Expired:
-		t.report.Expired++
-	case Refused:
-		t.report.Refused++
-	case Unplanned:
-		t.report.Unplanned++
-	case Overwritten, Split, NeverUndone, Note:
-	}
-	t.found(f)
 }
 
 // Date formats a time as the tools print it.

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"hash/maphash"
 	"iter"
+	"slices"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
@@ -79,6 +81,108 @@ func runs(entries []*entry) iter.Seq[[]*entry] {
 	}
 }
 
+// requireWholeWrites lets a key return only if the selection has all keys of its writes, and if all keys of its unit return.
+func (g *graph) requireWholeWrites(entries []*entry) {
+	selected := g.condition(needs.Cut, needs.Partial, because(say("the selection leaves out other keys of its write, and a write is undone whole or not at all: "+
+		"widen --key, --prefix or --db, or add --partial, which takes back only a part")))
+	selected.fail()
+	explain := func(blocker *entry) remark {
+		return say("held back by %v, because a write is undone whole or not at all; --partial undoes it alone", blocker)
+	}
+	for run := range runs(entries) {
+		if run[0].unit != nil {
+			whole := g.condition(needs.Unit, needs.Partial, explain)
+			g.units[run[0].unit] = whole
+			for _, e := range run[0].unit.members {
+				whole.needsKey(e)
+			}
+		}
+		for _, e := range run {
+			if e.isPending() && e.cut {
+				selected.guard(e)
+			}
+			if e.isPending() && e.unit != nil {
+				g.units[e.unit].guard(e)
+			}
+		}
+	}
+}
+
+// requireCopies lets no key of a run return that has the only copy of a value. It skips a unit whose keys all return whole.
+func (g *graph) requireCopies(run []*entry, d *derivations) error {
+	u := run[0].unit
+	if u == nil || g.compared[u] || !slices.ContainsFunc(run, (*entry).mayDropValues) {
+		return nil
+	}
+	if !g.unitStays(u) && len(u.outside) == 0 && !slices.ContainsFunc(u.members, (*entry).mergesInPart) {
+		return nil
+	}
+	g.compared[u] = true
+	if err := g.requireFormerKeys(run); err != nil {
+		return err
+	}
+	return g.requireAncestors(run, d.newDescent())
+}
+
+// mayDropValues reports whether the write of a key may remove something.
+func (e *entry) mayDropValues() bool { return e.isPending() && !e.merges && e.now.Exists() }
+
+// requireFormerKeys lets a key lose a moved value only if each former key of that value gets it back.
+func (g *graph) requireFormerKeys(run []*entry) error {
+	explain := because(say("it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected; " + adviceCopies))
+	returns := map[uint64]condition{} // values with the same former keys share one
+	addFormerKey := func(c history.Change, e *entry) error {
+		hashes, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
+		extended := map[condition]condition{}
+		for _, hash := range slices.Compact(slices.Sorted(slices.Values(hashes))) {
+			earlier, known := returns[hash]
+			if _, found := extended[earlier]; !found {
+				next := g.condition(needs.OnlyCopy, 0, explain)
+				next.needsWholeOrFail(e)
+				if known {
+					next.needs(earlier.node)
+				}
+				extended[earlier] = next
+			}
+			returns[hash] = extended[earlier]
+		}
+		return err
+	}
+	for _, c := range run[0].unit.outside {
+		if err := addFormerKey(c, nil); err != nil {
+			return err
+		}
+	}
+	for _, e := range run[0].unit.members {
+		if err := addFormerKey(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.before, After: e.after}, e); err != nil {
+			return err
+		}
+	}
+	for _, e := range slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return !e.mayDropValues() }) {
+		dropped, err := contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))
+		if err != nil {
+			return err
+		}
+		guarding := map[condition]bool{}
+		for _, hash := range dropped {
+			if c, moved := returns[hash]; moved && !guarding[c] {
+				guarding[c] = true
+				c.guard(e)
+			}
+		}
+	}
+	return nil
+}
+
+// needsWholeOrFail is needsWhole for a key of the plan. For nil, it makes the condition fail.
+func (c condition) needsWholeOrFail(e *entry) {
+	if e == nil {
+		c.fail()
+	} else {
+		c.needsWhole(e)
+	}
+}
+
 // stranded has hashes of the values and elements that have left keys which will not get them back.
 type stranded map[uint64]bool
 
@@ -133,64 +237,4 @@ func (s stranded) heldBy(e *entry) (bool, error) {
 		}
 	}
 	return false, err
-}
-
-// reasonToKeep returns why a key may have the only copy of a value, or "".
-func reasonToKeep(e *entry, lost stranded, d *descent) (string, error) {
-	origin, err := d.originAtRisk(e)
-	if err != nil {
-		return "", err
-	}
-	if origin != nil {
-		return derivedFrom(origin, "does not get its former value back"), nil
-	}
-	holds, err := lost.heldBy(e)
-	if !holds {
-		return "", err
-	}
-	return "it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected; " + adviceCopies, nil
-}
-
-// onlyCopies returns those of some members that hold the only copy of a moved value, because its former key stays as it is.
-// Each has the text of its conflict.
-func (u *unit) onlyCopies(pending []*entry, d *descent) (map[*entry]string, error) {
-	lost, held := stranded{}, map[*entry]string{}
-	for _, c := range u.outside {
-		if err := lost.add(c); err != nil {
-			return nil, err
-		}
-	}
-	var staying []*entry
-	for _, e := range u.members {
-		if e.stays || e.mergesInPart() {
-			staying = append(staying, e)
-		}
-	}
-	for {
-		for _, e := range staying {
-			if err := lost.add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.before, After: e.after}); err != nil {
-				return nil, err
-			}
-			if err := d.follow(e); err != nil {
-				return nil, err
-			}
-		}
-		staying = nil
-		for _, e := range pending {
-			if held[e] != "" {
-				continue
-			}
-			reason, err := reasonToKeep(e, lost, d)
-			if err != nil {
-				return nil, err
-			}
-			if reason != "" {
-				held[e] = reason
-				staying = append(staying, e) // so its own former value is stranded too
-			}
-		}
-		if staying == nil {
-			return held, nil
-		}
-	}
 }

@@ -3,7 +3,6 @@ package undo
 import (
 	"context"
 	"errors"
-	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -458,14 +457,14 @@ func (w *writer) settle(e *entry, refusal error) {
 	case refusal == nil:
 		w.tally.written(e)
 		if e.merges && e.lost.leftOut+e.taken > e.announced {
-			w.tally.find(e.finding(Unplanned, "a client has written "+cli.Count(e.lost.leftOut+e.taken-e.announced, "lost element")+" during the undo, and its values stay; "+adviceInto))
+			w.tally.find(e.finding(Unplanned, "a client has written %s during the undo, and its values stay; "+adviceInto, cli.Count(e.lost.leftOut+e.taken-e.announced, "lost element")))
 		}
 	case errors.Is(refusal, errNameTaken):
-		w.tally.find(e.finding(Conflict, refusal.Error()))
+		w.tally.find(e.finding(Conflict, "%v", refusal))
 	case w.hasDraft(e):
-		w.tally.find(e.finding(Refused, fmt.Sprintf("the group does not take its former value: %v; if another undo has run meanwhile, repeat the command", refusal)))
+		w.tally.find(e.finding(Refused, "the group does not take its former value: %v; if another undo has run meanwhile, repeat the command", refusal))
 	default:
-		w.tally.find(e.finding(Refused, fmt.Sprint("the group does not take its former value: ", refusal)))
+		w.tally.find(e.finding(Refused, "the group does not take its former value: %v", refusal))
 	}
 }
 

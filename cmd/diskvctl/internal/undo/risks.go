@@ -1,0 +1,77 @@
+package undo
+
+import (
+	"hash/maphash"
+	"slices"
+
+	"diskv/cmd/internal/history"
+	"diskv/kv"
+)
+
+// noteRisks tells what the return of the pending keys may damage.
+func (u *Undo) noteRisks() error {
+	u.noteRevivedCopies()
+	u.noteReturned()
+	for _, e := range u.pending {
+		u.noteUndoneAdditions(e)
+		if err := u.noteReturningJobs(e); err != nil {
+			return e.unreadable(err)
+		}
+	}
+	return nil
+}
+
+// returningContent returns hashes of the elements that a pending key gets back.
+func (e *entry) returningContent() (hashes []uint64, _ error) {
+	if !e.merges {
+		return contentOnlyIn(e.before, e.now, int(e.db), []byte(e.key))
+	}
+	for _, words := range e.lost.elements {
+		hashes = append(hashes, maphash.Bytes(contentSeed, words[len(words)-1]))
+	}
+	return hashes, nil
+}
+
+// noteUndoneAdditions tells of a collection from which a merge takes elements away. That happens if its selection has all
+// later writes, such as the pushes in an open range, because the key is then no conflict.
+func (u *Undo) noteUndoneAdditions(e *entry) {
+	if u.Merge && !e.merges && !e.overwrites && e.shrank && e.gained && e.now.Exists() {
+		u.tally.find(e.finding(Note, "the selection also has writes that have added to it, and the undo removes what they have added, despite --merge: "+
+			"to keep that, select only the loss, with --kind deletion or --slot").risking(Removed, 1))
+	}
+}
+
+// noteSecondCopies tells of the queues that get elements back, although the key to which these have moved stays.
+func (u *Undo) noteSecondCopies(unit *unit, pending []*entry) error {
+	inStreams, inQueues := stranded{}, stranded{}
+	arrived := func(v kv.Value) stranded { // a count in a stream of events may equal the id of a job
+		if v.Type() == kv.TypeStream {
+			return inStreams
+		}
+		return inQueues
+	}
+	for _, e := range unit.members {
+		if !e.stays || !e.after.Exists() || !isQueueType(e.after.Type()) {
+			continue
+		}
+		if err := arrived(e.after).add(history.Change{DB: int(e.db), Key: []byte(e.key), Before: e.after, After: e.before}); err != nil {
+			return err
+		}
+	}
+	for _, e := range pending {
+		if e.warned || !e.isConsumed() {
+			continue
+		}
+		lost, err := contentOnlyIn(e.before, e.after, int(e.db), []byte(e.key))
+		if err != nil {
+			return err
+		}
+		moved := slices.DeleteFunc(lost, func(hash uint64) bool { return !arrived(e.before)[hash] })
+		e.warned = len(moved) > 0
+		if e.warned {
+			u.tally.find(e.finding(Note, "its elements have moved to a key that stays, and they all return, also those that workers have taken from there: "+
+				"up to %d run again", len(moved)).risking(RunAgain, len(moved)))
+		}
+	}
+	return nil
+}
