@@ -43,6 +43,7 @@ func (c *culprits) begin(j *keyspace.Journal) {
 	e.Taken = int64(j.Taken - j.Unlisted)
 	e.Named = int64(j.Named)
 	e.Trimmed = j.Trimmed
+	e.Bytes = -j.Renamed // so a rename loses only what its target has shrunk by
 	e.Removal = j.Acts&keyspace.Deleted == 0
 }
 
@@ -69,6 +70,9 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 	c.effect.Keys += change.Loss.Keys
 	if change.Loss.Keys > 0 {
 		c.effect.Bytes += change.Loss.Bytes
+		if change.Loss.Bytes >= keyspace.FewBytes {
+			c.effect.CountLargeKey(int(change.DB.Number), change.Before.Key())
+		}
 		if tree := change.Before.Piece.Tree(); tree != nil {
 			c.effect.Elements += int64(tree.Len())
 		}

@@ -64,6 +64,12 @@ type Change struct {
 	Popped bool
 	// Discarded means that a trim, a deletion, a rename or a new collection has taken elements. The key may exist afterwards.
 	Discarded bool
+	// Flushed means that a flush has removed the key, which is absent afterwards.
+	Flushed bool
+	// Taken means that a client has popped, moved or acknowledged elements, or has read them for a consumer group.
+	Taken bool
+	// Named means that LREM or ZREM has removed elements.
+	Named bool
 	// PushedLeft and PushedRight name the ends at which a list has got elements.
 	PushedLeft, PushedRight bool
 }
@@ -163,7 +169,10 @@ func (e *Effect) change(net keyspace.NetChange) Change {
 	c := Change{DB: int(net.DB), Key: net.Key, Before: e.store.valueOf(net.Before), After: e.store.valueOf(net.After)}
 	if e.Command != nil {
 		acts := e.store.tracer.acts[actedKey{net.DB, string(net.Key)}]
-		c.Deleted = !c.After.Exists() && (acts&keyspace.Deleted != 0 || e.net.Flushed(net.DB))
+		c.Flushed = !c.After.Exists() && e.net.Flushed(net.DB)
+		c.Deleted = !c.After.Exists() && acts&keyspace.Deleted != 0 || c.Flushed
+		c.Taken = acts&keyspace.Taken != 0
+		c.Named = acts&keyspace.Named != 0
 		c.Popped = !c.After.Exists() && !c.Deleted && acts&keyspace.Popped != 0
 		c.Discarded = acts&(keyspace.Deleted|keyspace.Discarded) != 0 || e.net.Flushed(net.DB)
 		c.PushedLeft = acts&keyspace.PushedLeft != 0

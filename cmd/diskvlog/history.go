@@ -60,6 +60,7 @@ The replay begins at the last snapshot before --since or --slot, so these save t
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
+	h.selection.ZeroIsAllGroups = true
 	h.selection.Add(f)
 	f.IntVar(&h.limits.bytes, "value-bytes", 60, "truncate each value to this many bytes; -1 shows all")
 	f.IntVar(&h.limits.elements, "elements", 10, "show this many removed and added elements of a collection; -1 shows all")

@@ -328,6 +328,7 @@ func TestHistoryFollowsAKeyAcrossGroups(t *testing.T) {
 		require.Equal(t, []string{`2 null "a"`, `1 "a" "b"`}, got)
 		require.Contains(t, historyText(t, second.Options[0].Dir, "--key", "k"), "(shard move)\n    k: \"a\" -> (absent)\n")
 		require.Contains(t, call("", "history", location, "--slot", "3").stderr, "add --group with one of [1 2]")
+		require.Equal(t, call("", "history", location), call("", "history", location, "--group", "0"))
 		require.Contains(t, call("", "history", masters.Options[0].Dir).stderr, "hold no keys")
 	})
 }

@@ -23,6 +23,7 @@ type Deletion struct {
 	LeftOut     int64     // keys that its program has deleted meanwhile, and that are no part of it
 	Deleters    bool      // its connections only delete
 	Removal     bool      // it has writes such as GETDEL
+	Flushes     bool      // it consists of several flushes
 	DB          string    // the number of the database that has all its keys; empty: several, or unknown
 	Trimmed     int64     // bytes of its only key, if it is a trim
 
@@ -62,7 +63,7 @@ func (r *reader) deletions() (all []Deletion) {
 		all = append(all, Deletion{
 			Keys: parts.number("keys"), Time: parts.date("time"), First: parts.text("first"), Last: parts.text("last"), Group: parts.number("group"),
 			KeptFrom: parts.text("kept_from"), KeptUntil: parts.date("kept_until"), OneConnection: parts.flag("one_connection"), LeftOut: parts.number("left_out"),
-			Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"), Patterns: patterns, DB: parts.text("db"),
+			Flushes: parts.flag("flushes"), Deleters: parts.flag("deleters"), Removal: parts.flag("removal"), Trimmed: parts.number("trimmed_bytes"), Patterns: patterns, DB: parts.text("db"),
 			User: private("_user"), Client: private("_client"), ClientName: private("_client_name"), Command: private("_command"),
 		})
 	}
@@ -135,6 +136,9 @@ func (d *Deletion) describe(group string) string {
 	if d.Command != "" {
 		how = " with " + groupopt.Show(d.Command)
 	}
+	if d.Flushes {
+		how = " in several flushes, the last one" + how
+	}
 	if d.Keys == 1 {
 		keys = "1 key"
 	}
@@ -186,7 +190,7 @@ func (w witness) offer(sentence, location, from string) (next, command string) {
 			next += " If it is the rest of the mistake, run the command without --deleted."
 		}
 	}
-	if from != w.Last {
+	if from != w.Last && !w.Flushes {
 		next += w.doubt()
 		if len(w.Patterns) > 1 {
 			next += " Remove each --deleted whose keys had to go."
@@ -250,6 +254,9 @@ func (w witness) undo(location, from string) string {
 // kind returns the value of --kind, which keeps the other writes of the client out of the undo. A member of release 0.5
 // tells only the last command.
 func (d *Deletion) kind() string {
+	if d.Flushes {
+		return "flush"
+	}
 	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "EXEC", "EVAL", "EVALSHA", "FCALL"}
 	if !d.Removal && slices.Contains(deleting, d.Command) {
 		return "deletion"

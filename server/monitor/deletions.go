@@ -32,6 +32,9 @@ func DeletionFields(s *node.Status) iter.Seq2[string, string] {
 			if d.Removal {
 				line += ",removal=1"
 			}
+			if d.Flush && first != last {
+				line += ",flushes=1"
+			}
 			if d.OneDB {
 				line += fmt.Sprint(",db=", d.DB)
 			}

@@ -18,6 +18,9 @@ import (
 
 // Flags has the flags of a selection. Each one keeps all its values, so that an empty or a second one cannot widen it unnoticed.
 type Flags struct {
+	// ZeroIsAllGroups lets --group 0 select all groups. A command that writes leaves it unset.
+	ZeroIsAllGroups bool
+
 	slots, since, until, groups, dbs, kinds []string
 	rest                                    Selection
 }
@@ -42,7 +45,7 @@ func (f *Flags) all() []selectingFlag {
 		{"by", &f.rest.By, true, "only writes of this `user`"},
 		{"client", &f.rest.Clients, true, "only writes of the client with this `name`, address, host or HOST/NAME"},
 		{"deleted", &f.rest.Deleted, true, "only writes that removed a key with this `pattern`, with all their changes"},
-		{"kind", &f.kinds, true, "only this `kind` of change: deletion, removal, expiry or eviction"},
+		{"kind", &f.kinds, true, "only this `kind` of change: deletion, flush, removal, expiry or eviction"},
 	}
 }
 
@@ -73,7 +76,7 @@ func (f *Flags) Selection() (*Selection, error) {
 	}
 	for _, text := range f.groups {
 		id, err := strconv.ParseUint(text, 10, 64)
-		if err != nil || id == 0 {
+		if err != nil || id == 0 && !f.ZeroIsAllGroups {
 			return nil, cli.Usage("--group %q: must be the id of a group, from 1 on", text)
 		}
 		s.Group = id
@@ -86,8 +89,8 @@ func (f *Flags) Selection() (*Selection, error) {
 		s.DBs = append(s.DBs, db)
 	}
 	for _, text := range f.kinds {
-		if !slices.Contains([]Kind{KindDeletion, KindRemoval, KindExpiry, KindEviction}, Kind(text)) {
-			return nil, cli.Usage("--kind %q: must be deletion, removal, expiry or eviction", text)
+		if !slices.Contains([]Kind{KindDeletion, KindFlush, KindRemoval, KindExpiry, KindEviction}, Kind(text)) {
+			return nil, cli.Usage("--kind %q: must be deletion, flush, removal, expiry or eviction", text)
 		}
 		s.Kinds = append(s.Kinds, Kind(text))
 	}

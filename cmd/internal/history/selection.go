@@ -41,6 +41,7 @@ type Kind string
 const (
 	KindDeletion Kind = "deletion" // DEL, UNLINK, a flush, or FT.DROPINDEX DD
 	KindRemoval  Kind = "removal"  // any write of a client after which the key is absent, except a pop
+	KindFlush    Kind = "flush"    // FLUSHALL or FLUSHDB
 	KindExpiry   Kind = "expiry"
 	KindEviction Kind = "eviction"
 )
@@ -83,12 +84,17 @@ func (k Kind) matches(w *Write, c *Change) bool {
 	case ByClient, IndexDrop, Upstream:
 	}
 	deleted := c.Deleted || w.Cause == IndexDrop || len(w.Indexes) > 0
-	return !c.After.Exists() && (k == KindRemoval && !c.Popped || k == KindDeletion && deleted)
+	return !c.After.Exists() && (k == KindRemoval && !c.Popped || k == KindDeletion && deleted || k == KindFlush && c.Flushed)
 }
 
 // HasDeletions reports whether the selection includes deletions.
 func (s *Selection) HasDeletions() bool {
-	return len(s.Kinds) == 0 || slices.Contains(s.Kinds, KindDeletion) || slices.Contains(s.Kinds, KindRemoval)
+	return len(s.Kinds) == 0 || slices.Contains(s.Kinds, KindFlush) || s.SeeksRemovals()
+}
+
+// SeeksRemovals reports whether a kind selects the keys that single commands have removed.
+func (s *Selection) SeeksRemovals() bool {
+	return slices.Contains(s.Kinds, KindDeletion) || slices.Contains(s.Kinds, KindRemoval)
 }
 
 // HasStart reports whether the selection has a lower bound.

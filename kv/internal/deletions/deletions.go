@@ -3,6 +3,7 @@
 // A mistake leaves fewer keys of some kind. Locks, caches and sessions do not, because new keys like them take their place. So the
 // deletions of a program in quick succession form a run, and only new keys of the same family, such as order:*, make up for
 // them. A run is a mass deletion when its remaining loss is large. A flush always is one, and an unusual trim may be.
+// The repeated deletion of one large key is none; see habits.go.
 //
 // A queue that works off its backlog also shrinks a family. But its workers take a job from a list, set, sorted set or
 // stream for the keys that they delete. So each taken element earns its program a credit, which pays for a later deletion.
@@ -34,7 +35,7 @@ const (
 	creditLife = time.Minute
 
 	maxPrograms = 1024
-	// maxFound bounds the list of mass deletions, and allows for a flush of each of the usual databases. Beyond it, one that is
+	// maxFound bounds the list of mass deletions. Beyond it, one that is
 	// older than relevance leaves, or else the smallest.
 	maxFound  = 16
 	relevance = time.Hour
@@ -84,6 +85,8 @@ type Deletion struct {
 	LeftOut int64
 	// Trimmed has the bytes that its only key has lost, if the write is a trim.
 	Trimmed int64
+	// Flush means that each write has flushed a database.
+	Flush bool
 }
 
 // Verdict says what a write is part of.
@@ -122,6 +125,7 @@ type program struct {
 	// It also has their paid deletions, because the workers there may pay for the first ones of a mistake.
 	deleters, others run
 	undone           undoneRun
+	habits           habits
 }
 
 // Found returns a copy of the recent mass deletions, the oldest first.
@@ -146,12 +150,20 @@ func (w *Watch) Recall(earlier []Deletion) {
 	later := w.found
 	w.found = nil
 	for _, d := range slices.Concat(earlier, later) {
+		d.Flush = d.Flush || d.Last.isFlush() // the file of a member lacks that field
 		w.report(d)
 	}
 }
 
 // Forget drops the mass deletions that are undone. It knows them by their first writes.
 func (w *Watch) Forget(undone func(first Position) bool) {
+	for i := range w.found {
+		if d := &w.found[i]; undone(d.First) {
+			for _, p := range w.programs {
+				p.habits.forget(d)
+			}
+		}
+	}
 	w.retire(undone)
 	maps.DeleteFunc(w.trims, func(_ uint64, t trim) bool { return undone(t.at) })
 	for _, p := range w.programs {
@@ -172,7 +184,7 @@ func (w *Watch) Needs(e *Effect, now time.Duration) bool {
 // Record counts a write, after which the data has a size. It keeps no reference to the write.
 func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
 	if e.Flushed > 0 {
-		w.report(Deletion{First: write.Position, Last: *write, Keys: e.Flushed + max(e.Keys, 0), OneConnection: true})
+		w.recordFlush(write, e)
 		return Mass
 	}
 	p, largeTrim := w.programOf(write), w.trims.record(write.Position, e, after)
@@ -211,6 +223,11 @@ func largeBytes(before int64) int64 { return min(max(before/share, fewBytes), ma
 
 // recordDeletion adds a write that has deleted keys to a run or begins a new one, and judges that run.
 func (w *Watch) recordDeletion(p *program, write *Write, e *Effect, after Size) Verdict {
+	if p.habits.record(write.Position, e) {
+		w.withdraw(p)
+		w.count(e, true)
+		return Routine
+	}
 	deleter, largeKeys, paid := write.Client.IsDeleter(), e.deletesLargeKeys(after), false
 	resumes := p.undone.isResumedBy(write, e)
 	if !largeKeys && !resumes && !p.others.isContinuedBy(write, e) {

@@ -139,8 +139,8 @@ func TestCreditHasLimits(t *testing.T) {
 func TestSmallDeletionsDoNotHideALargeOne(t *testing.T) {
 	g := withKeys(1e6)
 	medium := slices.Repeat([]int64{9}, maxFound-2)
-	for _, keys := range slices.Concat([]int64{5000}, medium, []int64{7, 6, 5}) {
-		g.write("a", Effect{Flushed: keys})
+	for i, keys := range slices.Concat([]int64{5000}, medium, []int64{7, 6, 5}) {
+		g.write(fmt.Sprint("host", i), Effect{Flushed: keys})
 	}
 	require.Equal(t, slices.Concat([]int64{5000}, medium, []int64{5}), g.counts())
 	g.now += relevance + 1
@@ -339,13 +339,30 @@ func TestAnApplicationResumesNoUndoneLoopOnItsHost(t *testing.T) {
 	require.Empty(t, g.counts())
 }
 
-func TestAFlushOfEachDatabaseIsAnnounced(t *testing.T) {
-	const databases = 16
-	var w Watch
-	for slot := range uint64(databases) {
-		w.Record(&Write{Position: Position{Slot: slot + 1}}, &Effect{Flushed: 500}, Size{})
+func TestTheFlushesOfOneProgramAreOneAnnouncement(t *testing.T) {
+	g := withKeys(1e6)
+	g.write("suite", Effect{Flushed: 2000})
+	g.write("other", Effect{Flushed: 7})
+	for range 24 {
+		g.now += flushPause - 1
+		g.write("suite", Effect{Flushed: 5})
 	}
-	require.Len(t, w.Found(), databases)
+	require.Equal(t, []int64{2120, 7}, g.counts())
+	joined := g.Found()[0]
+	require.Equal(t, []uint64{1, g.slot}, []uint64{joined.First.Slot, joined.Last.Slot})
+	require.False(t, joined.OneConnection)
+	g.now += flushPause
+	g.write("suite", Effect{Flushed: 5})
+	require.Equal(t, []int64{2120, 7, 5}, g.counts())
+}
+
+func TestAFlushJoinsThoseFromBeforeARestart(t *testing.T) {
+	g := withKeys(1000)
+	g.slot = 1
+	first := Write{Position: Position{1, 1}, Time: g.now, Client: clienttag.New("suite:1", ""), Command: "flushdb"}
+	g.Recall([]Deletion{{First: first.Position, Last: first, Keys: 500}})
+	g.write("suite", Effect{Flushed: 5})
+	require.Equal(t, []int64{505}, g.counts())
 }
 
 func TestThePastHasTheDeletionsThatLeftTheList(t *testing.T) {

@@ -5,7 +5,7 @@ import "bytes"
 // Effect is what a write has done to the keys.
 type Effect struct {
 	Keys     int64 // deleted minus created, without Flushed
-	Bytes    int64 // of the deleted keys
+	Bytes    int64 // of the deleted keys, minus those of the renamed ones
 	Freed    int64 // bytes, minus those that the write has added
 	Elements int64 // of the deleted keys that are large
 	Flushed  int64 // keys
@@ -15,10 +15,11 @@ type Effect struct {
 	// Removal means that the keys have gone without DEL, UNLINK or EXPIRE, as with GETDEL.
 	Removal bool
 
-	dbs      databases
-	families []familyLoss
-	names    []byte // holds those of families
-	trim     trim   // the largest one
+	dbs       databases
+	families  []familyLoss
+	names     []byte // holds those of families
+	trim      trim   // the largest one
+	largeKeys uint64 // a hash of the names of the large keys that have gone; 0: none
 }
 
 // Reset empties the effect, and keeps its memory.
@@ -81,6 +82,9 @@ func (e *Effect) CountTrim(key []byte, before, lost int64) {
 		e.trim = trim{key: hash(hashSeed, key), before: before, lost: lost}
 	}
 }
+
+// CountLargeKey records that a large key has gone.
+func (e *Effect) CountLargeKey(db int, key []byte) { e.largeKeys += hash(hashSeed+uint64(db), key) }
 
 // deleted returns the number of the keys that a write has deleted. New keys of other families make up for none, except after
 // a rename.

@@ -4,7 +4,7 @@ package deletions
 // Capping leaves most of the key, and a batch is like the one before it.
 
 const (
-	// usualGrowth is the factor by which a routine trim may exceed the last one of its key.
+	// usualGrowth is the factor by which a routine trim or deletion may exceed the last one of its key.
 	usualGrowth = 4
 	maxTrims    = 1024
 )

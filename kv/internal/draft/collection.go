@@ -271,11 +271,16 @@ func (v *Collection) countTaken(events []string) {
 		return
 	case slices.Contains(events, "zrem"), slices.Contains(events, "lrem"):
 		journal.Named += taken
+		v.C.Note(v.Key, keyspace.Named)
+	case slices.ContainsFunc(events, isPop):
+		v.C.Note(v.Key, keyspace.Taken)
 	}
 	if v.Len() == 0 {
 		v.C.Note(v.Key, keyspace.Popped)
 	}
 }
+
+func isPop(event string) bool { return strings.Contains(event, "pop") }
 
 func isTrim(event string) bool {
 	return event == "ltrim" || event == "xtrim" || strings.HasPrefix(event, "zremrange")

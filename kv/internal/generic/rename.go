@@ -44,6 +44,7 @@ func renameItem(c *command.Call, it keyspace.Item) {
 	if to := c.Args[2]; !bytes.Equal(to, it.Key()) {
 		defer c.LimitGrowth(c.Env.Memory())
 		defer c.Space.NetLosses(c.Space.Journal.Len())
+		c.Space.Journal.Renamed += it.Size()
 		c.StoreCopy(to, it)
 		c.Note(it.Key(), keyspace.Discarded)
 		c.Remove(it.Key())

@@ -39,15 +39,16 @@ type Change struct {
 type Journal struct {
 	list work.Chunks[Change] // the records
 
-	Changes       int  // including the repeated changes of a key
-	ExpiredKeys   int  // removed by an expiry in the past
-	ExpiredFields int  // of hashes, which the changes have removed or replaced
-	Taken         int  // about the elements that have left lists, sets, sorted sets and streams; see package deletions
-	Unlisted      int  // those of Taken that SREM has removed
-	Named         int  // and those of ZREM and LREM
-	Trimmed       bool // a list has lost elements that no client has received
-	LostRange     bool // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
-	Acts          Act  // on any keys
+	Changes       int   // including the repeated changes of a key
+	ExpiredKeys   int   // removed by an expiry in the past
+	ExpiredFields int   // of hashes, which the changes have removed or replaced
+	Taken         int   // about the elements that have left lists, sets, sorted sets and streams; see package deletions
+	Unlisted      int   // those of Taken that SREM has removed
+	Named         int   // and those of ZREM and LREM
+	Trimmed       bool  // a list has lost elements that no client has received
+	LostRange     bool  // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
+	Renamed       int64 // the bytes of the items that have got other names
+	Acts          Act   // on any keys
 
 	// Note is nil unless a history follows the commands.
 	Note func(db uint8, key []byte, act Act)
@@ -275,6 +276,7 @@ func (s *Space) ForgetChanges() {
 	j.Trimmed = false
 	j.Unlisted = 0
 	j.Named = 0
+	j.Renamed = 0
 	j.records = 0
 	j.added = 0
 	j.floor = 0

@@ -171,6 +171,8 @@ const (
 	Popped    // a client has taken its last element, as a worker does
 	Added     // a client has added members, which it may have had already
 	Discarded // a trim, a rename or a new collection has taken its elements
+	Taken     // a client has popped, moved or acknowledged elements, or has read them for a consumer group
+	Named     // LREM or ZREM has removed elements
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

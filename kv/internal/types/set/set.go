@@ -135,6 +135,7 @@ func smove(c *command.Call) {
 	if moved {
 		defer c.LimitMove(c.Env.Memory())
 		to.Put(member, nil)
+		c.Note(from.Key, keyspace.Taken)
 		from.Save("srem")
 		to.Save("sadd")
 	}

@@ -159,10 +159,14 @@ func (g *consumerGroup) seenLately(name []byte) bool {
 	return found && idleSince(g.C, consumer.Seen) < seenPrecision
 }
 
+// noteWork tells a history that a consumer has changed the stream.
+func (g *consumerGroup) noteWork() { g.C.Note(g.streamDraft.Key, keyspace.Taken) }
+
 // saveActivity creates or refreshes a consumer, and saves the stream. delivered means that
 // entries have become pending. Consumers go on above the memory limit, so that they can drain a
 // queue, but only within the reserve.
 func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
+	g.noteWork()
 	if (g.C.Trial || g.C.TriesOnLowDisk()) && !delivered && g.seenLately(name) { // a newer date alone is not worth a slot
 		g.Save()
 		return

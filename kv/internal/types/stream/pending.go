@@ -44,6 +44,7 @@ func xack(c *command.Call) {
 	}
 	g.removeRows(pending)
 	g.removeRows(owned)
+	g.noteWork()
 	g.Save()
 	c.Number(acknowledged)
 }
@@ -198,6 +199,7 @@ func (k *claim) take(p stream.Pending, pending bool) {
 }
 
 func (k *claim) finish() {
+	k.noteWork()
 	if k.C.Trial {
 		if !k.seenLately(k.consumer) {
 			k.C.NeedLog()

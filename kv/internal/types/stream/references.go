@@ -214,6 +214,7 @@ func xackDel(c *command.Call) {
 		replyAllAbsent(c, len(texts))
 		return
 	}
+	g.noteWork()
 	groups := g.referrers(policy)
 	g.deleteEach(texts, func(id stream.ID) int {
 		if !g.acknowledge(id) {

@@ -91,6 +91,7 @@ func xnack(c *command.Call) {
 		g.putRow(stream.Consumer{Seen: presentDate(c), Active: stream.NeverActive}.Row(g.consumers))
 	}
 	before := c.Env.Memory()
+	g.noteWork()
 	g.Save()
 	c.LimitMove(before)
 	c.Number(n)
