@@ -15,6 +15,7 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/diskvctl/internal/undo/summary"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/cmd/internal/memguard"
@@ -23,8 +24,8 @@ import (
 const (
 	// undoTimeout replaces the default of --timeout, because an undo keeps its group busy, and waits for the archive.
 	undoTimeout = time.Minute
-	// shownSteps is the number of keys that a plan names.
-	shownSteps = 10
+	// planLines is the length of a plan, unless its risks need more. shownWrites is the number of the selected writes in it.
+	planLines, shownWrites = 25, 3
 )
 
 // undoRun is one run of undo.
@@ -35,12 +36,15 @@ type undoRun struct {
 	selection history.Flags
 	how       undo.Options // without the selection and the callbacks
 	yes       bool
-	listed    int      // most findings of a kind to show
+	listed    int      // most findings of a reason to name
 	repeated  []string // the given flags that the exact command needs too
 
 	mu        sync.Mutex // guards the terminal
 	removeBar func()
-	findings  map[undo.Kind]int
+	summary   summary.Summary // of the findings that are not printed yet
+	lines     int             // printed so far
+	idle      bool            // the plan has no write
+	closes    bool            // it ends the announcement of a mass deletion
 	out       undone
 }
 
@@ -54,11 +58,14 @@ type undone struct {
 	Discarded   int64          `json:"discarded"` // later writes
 	Split       int64          `json:"split"`     // those of them that stay on other keys
 	FirstWrites []*undo.Write  `json:"first_writes"`
+	Skipped     int            `json:"skipped"` // writes of workers
+	Risks       []summary.Risk `json:"risks"`
 	Findings    []keyFinding   `json:"findings"`
+	Offers      []undo.Offer   `json:"offers,omitempty"`
 }
 
 func (a *app) undoCommand() *cobra.Command {
-	r := &undoRun{app: a, removeBar: func() {}, findings: map[undo.Kind]int{}}
+	r := &undoRun{app: a, removeBar: func() {}}
 	selecting := pflag.NewFlagSet("selection", pflag.ContinueOnError)
 	r.selection.Add(selecting)
 	cmd := &cobra.Command{
@@ -67,11 +74,14 @@ func (a *app) undoCommand() *cobra.Command {
 function libraries return too. Select the writes with --slot, or with --since and --until. diskvlog history lists
 them. LOCATION is the archive, the directory of a member, or diskv://HOST:PORT for a running member.
 
-Without --yes, undo only prints its plan. A key that a client has changed since is a conflict: it is listed and
-left alone, and the exit status is 7. So are the other keys of its command, transaction or script, unless that only
-removes. --merge returns the lost elements to a collection that is a conflict, such as a busy queue. --into restores
-the former values under other names. After a break, run the command that the plan has printed. It skips the keys
-that are done.
+Without --yes, undo only prints its plan, with the risks first. A key that a client has changed since is a conflict:
+it is left alone, and the exit status is 7. So are the other keys of its command, transaction or script, unless that
+only removes. --merge returns the lost elements to a collection that is a conflict, such as a busy queue. --fields
+returns the replaced fields of a hash. --into restores the former values under other names. After an interruption,
+run the command that the plan has printed. It skips the keys that are done.
+
+--kind deletion, --kind removal and --merge skip the pops, moves and acknowledgements of workers, unless --slot,
+--client or --by names them.
 
 The user needs INFO, @transaction and the right to write the keys. For collections, it also writes diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
@@ -84,7 +94,11 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 			if err := r.checkFlags(cmd.Flags()); err != nil {
 				return err
 			}
-			r.repeated = repeatedFlags(cmd.Flags(), selecting)
+			r.repeated = repeatedFlags(cmd.Flags(), selecting, "yes")
+			r.how.Command = append([]string{"diskvctl undo"}, repeatedFlags(cmd.Flags(), selecting, decidingFlags...)...)
+			if cmd.Flags().Changed("list") {
+				r.summary.Named = r.listed
+			}
 			return r.run(cmd.Context())
 		},
 	}
@@ -93,6 +107,7 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f.AddFlagSet(selecting)
 	r.access.AddFlags(f)
 	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
+	f.BoolVar(&r.how.Fields, "fields", false, "return the replaced fields and scores that no client has written since, and keep the later writes of the others")
 	f.StringVar(&r.how.End, "end", "", "for --merge: the `end` at which consumers take from a list, left or right (default: opposite to the later pushes)")
 	f.StringVar(&r.how.Into, "into", "", "restore the former values under names with this `prefix`, and touch no existing key")
 	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys or elements, for only the selected keys, or in several transactions; let --overwrite split a later write")
@@ -100,7 +115,7 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.Var(&r.how.Preview, "previewed", "limit --overwrite and --force to the `state` that a plan has seen; its command has the value")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
-	f.IntVar(&r.listed, "list", 100, "most conflicts and expired keys to print; all are counted")
+	f.IntVar(&r.listed, "list", 100, "name this many keys for each reason; without the flag, only --json does; all are counted")
 	return memguard.Protect(cmd)
 }
 
@@ -111,6 +126,8 @@ func (r *undoRun) checkFlags(given *pflag.FlagSet) error {
 		return cli.Usage("--into is empty: give it a prefix, such as restored:")
 	case how.Into != "" && (how.Merge || how.Overwrite || how.Partial):
 		return cli.Usage("--into touches no existing key: leave out --merge, --overwrite and --partial")
+	case how.Fields && (how.Into != "" || how.Overwrite):
+		return cli.Usage("--fields writes in place, and keeps later writes: leave out --into and --overwrite")
 	case how.Merge && how.Overwrite:
 		return cli.Usage("--merge keeps later writes, and --overwrite discards them: run the undo with --merge first")
 	case given.Changed("end") && (!how.Merge || how.End != undo.Left && how.End != undo.Right):
@@ -119,10 +136,13 @@ func (r *undoRun) checkFlags(given *pflag.FlagSet) error {
 	return nil
 }
 
-// repeatedFlags returns the given flags as words for a shell, except those that select writes, and --yes.
-func repeatedFlags(given, selecting *pflag.FlagSet) (words []string) {
+// decidingFlags are those that a further plan chooses anew.
+var decidingFlags = []string{"merge", "fields", "end", "into", "partial", "overwrite", "force", "previewed", "yes"}
+
+// repeatedFlags returns the given flags as words for a shell, except those that select writes, and some others.
+func repeatedFlags(given, selecting *pflag.FlagSet, except ...string) (words []string) {
 	given.Visit(func(f *pflag.Flag) {
-		if selecting.Lookup(f.Name) != nil || f.Name == "yes" {
+		if selecting.Lookup(f.Name) != nil || slices.Contains(except, f.Name) {
 			return
 		}
 		for _, value := range cli.Values(f) {
@@ -149,7 +169,7 @@ func (r *undoRun) run(ctx context.Context) error {
 		return cli.Usage("--list %d: must not be negative", r.listed)
 	}
 	r.options.Connections = undo.Connections
-	return r.withClient(ctx, func(context.Context) error {
+	err = r.withClient(ctx, func(context.Context) error {
 		r.access.Ask = func(ctx context.Context, addr string, args ...string) (client.Value, error) {
 			ctx, cancel := r.limited(ctx)
 			defer cancel()
@@ -164,6 +184,10 @@ func (r *undoRun) run(ctx context.Context) error {
 		}
 		return r.undo(ctx, source, selection)
 	})
+	if err != nil && ctx.Err() != nil && !r.out.Applied {
+		return errors.New("interrupted before the first write, so nothing has changed: to go on, repeat the command")
+	}
+	return err
 }
 
 func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *history.Selection) error {
@@ -195,12 +219,18 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 		return r.conclude()
 	}
 	draw, r.removeBar = r.WriteProgress("key")
+	planned := cli.Count(int(r.out.Restored+r.out.Merged+r.out.Deleted), "key")
 	r.out.Applied = true
 	r.out.Report, err = u.Apply(ctx)
 	r.out.Discarded = u.Discarded()
 	r.out.Split = u.Split()
 	r.removeBar()
+	r.printFindings(planLines)
 	written := cli.Count(int(r.out.Restored+r.out.Merged+r.out.Deleted), "key")
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("interrupted after about %d of %s; those stay written, and none returns twice: to continue, run %s",
+			r.out.Restored+r.out.Merged+r.out.Deleted, planned, r.out.Command)
+	}
 	if errors.Is(err, undo.ErrMixesJobs) {
 		return fmt.Errorf("%w (%s written so far)", err, written)
 	}
@@ -214,11 +244,13 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o := &r.out
 	o.Findings = []keyFinding{}
+	o.Risks = []summary.Risk{}
+	o.Skipped = u.Skipped()
 	o.Writes, o.FirstWrites = u.Writes()
-	for _, w := range o.FirstWrites {
+	for _, w := range o.FirstWrites[:min(o.Writes, shownWrites)] {
 		r.say("undo %s  %s  %s  %s", w.Place(), undo.Date(w.Time), w.Author(), w.Command)
 	}
-	if more := o.Writes - len(o.FirstWrites); more > 0 {
+	if more := o.Writes - shownWrites; more > 0 {
 		r.say("and %s", cli.Count(more, "more write"))
 	}
 	o.Commands = u.Commands()
@@ -228,6 +260,16 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o.Report, err = u.Plan(ctx)
 	o.Discarded = u.Discarded()
 	o.Split = u.Split()
+	if err == nil {
+		o.Offers = u.Offers()
+		r.idle = !u.HasWrites()
+		r.closes = u.EndsAnnouncement()
+		for step := range u.Steps() {
+			r.summary.AddStep(step)
+		}
+	}
+	const lastLines = 2
+	r.printFindings(planLines - r.lines - len(o.Offers) - lastLines)
 	if err != nil && r.how.Force && r.how.Preview.IsSet() {
 		return fmt.Errorf("%w; --force allows only what its preview has needed: for a new plan, leave out --previewed and --yes", err)
 	}
@@ -238,13 +280,6 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 		r.repeated = append(r.repeated, "--previewed", u.Seen().String())
 	}
 	o.Command = strings.Join(slices.Concat([]string{"diskvctl undo"}, r.repeated, u.Exact().Args(), []string{"--yes"}), " ")
-	steps := u.Steps(shownSteps + 1)
-	for _, s := range steps[:min(len(steps), shownSteps)] {
-		r.say("  %v", findingOf(s.DB, s.Key, s.Action))
-	}
-	if len(steps) > shownSteps {
-		r.say("  ...")
-	}
 	if r.yes {
 		r.say("plan: %s; the exact command is: %s", o.actions(toDo), o.Command)
 	}
@@ -257,42 +292,58 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 // say prints a line of the output for people.
 func (r *undoRun) say(format string, args ...any) {
 	if !r.JSON {
+		r.lines++
 		r.Printf("%s\n", cli.Escape(fmt.Sprintf(format, args...)))
 	}
 }
 
-// found prints a finding at once, so that no number of them fills the memory.
+// found counts a finding, and keeps it only if it is among the first ones of its reason.
 func (r *undoRun) found(f undo.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.findings[f.Kind]++
-	if r.findings[f.Kind] > r.listed {
-		return
+	if n := r.summary.Add(f); n <= r.listed && f.Kind != "" {
+		finding := findingOf(f.DB, f.Key, f.Text)
+		finding.Kind = string(f.Kind)
+		r.out.Findings = append(r.out.Findings, finding)
 	}
-	finding := findingOf(f.DB, f.Key, f.Text)
-	finding.Kind = string(f.Kind)
-	r.out.Findings = append(r.out.Findings, finding)
-	r.removeBar()
-	r.say("%s: %v", f.Kind, finding)
+}
+
+// printFindings prints the findings since its last call, in some lines if their risks allow that.
+func (r *undoRun) printFindings(lines int) {
+	r.out.Risks = append(r.out.Risks, r.summary.Risks()...)
+	for _, line := range r.summary.Lines(lines) {
+		r.say("%s", line)
+	}
+	r.summary = summary.Summary{Named: r.summary.Named}
+}
+
+func (r *undoRun) printOffers() {
+	for _, offer := range r.out.Offers {
+		r.say("%s, run: %s", offer.Purpose, offer.Command)
+	}
 }
 
 // conclude prints the result, and returns the exit status.
 func (r *undoRun) conclude() error {
 	o := &r.out
 	err := r.Result(o, func() {
-		unlisted := 0
-		for _, n := range r.findings {
-			unlisted += max(n-r.listed, 0)
-		}
-		if unlisted > 0 {
-			r.say("and %s, which a larger --list shows", cli.Count(unlisted, "more finding"))
-		}
 		if o.Applied {
+			r.printOffers()
 			r.say("%s", o.actions(didDo)+o.exceptions())
 			return
 		}
 		r.say("would %s", o.actions(toDo)+o.exceptions())
-		r.say("nothing has changed; to do it, run: %s", o.Command)
+		switch {
+		case !r.idle:
+			r.printOffers()
+			r.say("nothing has changed; to do it, run: %s", o.Command)
+		case r.closes:
+			r.printOffers()
+			r.say("nothing is left to restore; to end the announcement of the deletion, run: %s", o.Command)
+		default:
+			r.say("nothing has changed, and this plan has nothing to write")
+			r.printOffers()
+		}
 	})
 	if err == nil && (o.Conflicts+o.Refused+o.Unplanned+o.Split > 0 || o.Evicted > 0 && !r.how.Force) {
 		err = cli.ExitError{Status: exitDifferent}
@@ -311,9 +362,9 @@ func (o *undone) commandCounts() string {
 }
 
 // tense has the verbs for a plan or a result.
-type tense struct{ restore, merge, remove, discard string }
+type tense struct{ restore, giveBack, merge, remove, discard string }
 
-var toDo, didDo = tense{"restore", "merge", "delete", "discard"}, tense{"restored", "merged", "deleted", "discarded"}
+var toDo, didDo = tense{"restore", "return", "merge", "delete", "discard"}, tense{"restored", "returned", "merged", "deleted", "discarded"}
 
 // actions describes the writes of the report.
 func (o *undone) actions(t tense) string {
@@ -322,7 +373,10 @@ func (o *undone) actions(t tense) string {
 		text += " and " + libraries(int(o.Libraries))
 	}
 	text += andIndexes(int(o.Indexes))
-	if o.Merged > 0 {
+	if o.ReplacedFields > 0 {
+		text += fmt.Sprintf(", and %s %s", t.giveBack, cli.Count(int(o.ReplacedFields), "replaced field"))
+	}
+	if o.Merged > 0 && (o.Elements > 0 || o.ReplacedFields == 0) {
 		text += fmt.Sprintf(", and %s %s into %s", t.merge, cli.Count(int(o.Elements), "element"), cli.Count(int(o.Merged), "key"))
 	}
 	if o.Deleted > 0 {

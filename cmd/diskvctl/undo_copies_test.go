@@ -283,7 +283,7 @@ func TestMergeGoesOnAfterTheCopyOfAQueue(t *testing.T) {
 		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7", "LPUSH plain old")
 		flush := s.mistake("FLUSHALL")
 		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1", "LPUSH plain new")
-		require.Contains(t, s.undo(flush, "--merge").stderr, "--prefix bull:q: --into old:")
+		require.Contains(t, s.undo(flush, "--merge").stdout, "--prefix bull:q: --into old:")
 		s.undone(undo.Report{Restored: 3}, flush, "--prefix", "bull:q:", "--into", "old:")
 		require.NotContains(t, s.undo(flush, "--merge").stdout, "--into old:")
 		s.undone(undo.Report{Merged: 1, Elements: 1, Conflicts: 3}, flush, "--merge")

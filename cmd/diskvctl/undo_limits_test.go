@@ -211,7 +211,7 @@ func TestCopyOfAQueueWarnsOfFlowsAndRevivesNoLock(t *testing.T) {
 		require.Contains(t, s.undo(flush, "--merge").stdout, "the parents never run")
 		plan := s.undo(flush, "--into", "old:").stdout
 		require.Contains(t, plan, "the parents never run")
-		require.Contains(t, plan, "the former deadline of 1 key has passed")
+		require.Contains(t, plan, `risk: db 0 key "old:session": it returns without a deadline`)
 		s.undone(undo.Report{Restored: 4, Expired: 1}, flush, "--into", "old:")
 		s.expect(" v", "MGET", "old:bull:q:7:lock", "old:session")
 	})

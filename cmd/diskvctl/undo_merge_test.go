@@ -131,13 +131,13 @@ func TestUndoRefusesAMergeThatCannotWork(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s := newSceneAt(t, release.Fifth)
-		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7")
+		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7", "LPUSH plain old")
 		flush := s.mistake("FLUSHALL")
-		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1")
+		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1", "LPUSH plain new")
 		got := s.undo(flush, "--merge", "--yes")
 		fails(t, cli.ExitFailure, "would mix old and new jobs", got)
 		require.Contains(t, got.stdout, "needs feature level 0.6")
-		s.expect("2", "DBSIZE")
+		s.expect("3", "DBSIZE")
 	})
 }
 
@@ -204,7 +204,7 @@ func TestUndoReturnsARenewedGroupToItsPosition(t *testing.T) {
 			"XGROUP SETID s early 0")
 		plan := succeeds(t, s.undo(selection, "--merge", "--yes"))
 		require.Contains(t, plan, `"g" was created anew, and returns to its former position 2-0, with 1 pending`)
-		require.Regexp(t, `"early" is behind .* will get 2 of the returning entries again.* position to 2-0 `, plan)
+		require.Regexp(t, `"early" is behind .* 2 of the returning entries will run again.* position to 2-0 `, plan)
 		s.expect(" 2-0 2-0 ", "XPENDING", "s", "g")
 		require.Len(t, s.value("XINFO", "CONSUMERS", "s", "g").Elems, 2)
 		require.Len(t, s.value("XREADGROUP", "GROUP", "g", "c", "STREAMS", "s", ">").Elems[0].Elems[1].Elems, 2)
@@ -479,7 +479,7 @@ func TestMergeTakesNoHalfOfAWriteToOneKey(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newScene(t)
 			s.send(strings.Split(c.before, ";")...)
-			selection := s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...)
+			selection := append(s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...), byDefault...)
 			got := undoAround(t.Context(), s.args(selection, "--merge"), func() { s.send(c.since) })
 			require.Contains(t, got.stdout, "restored 0 keys; 1 conflict", c.mistake)
 			live := s.stateOf("k")
@@ -554,7 +554,7 @@ func TestMergeTakesNoEqualValueAsReturned(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newScene(t)
 			s.send(strings.Split(c.before, ";")...)
-			selection := s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...)
+			selection := append(s.mistake(strings.Split("MULTI;"+c.mistake+";EXEC", ";")...), byDefault...)
 			s.send(c.since)
 			live := s.state(1)
 			s.undone(undo.Report{Conflicts: 2}, selection, "--merge")

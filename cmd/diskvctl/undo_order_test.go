@@ -108,7 +108,7 @@ func TestUndoNamesTheValuesThatALaterExpiryHides(t *testing.T) {
 			}
 			s.send("SET last 1")
 		})
-		require.Contains(t, s.undo(selection, "--kind", "expiry").stdout, "removes 1 key more than once, and only the last value returns")
+		require.Contains(t, s.undo(selection, "--kind", "expiry", "--key", "balance").stdout, "removes it more than once, and only the last value returns")
 	})
 }
 
@@ -121,13 +121,13 @@ func TestUndoMergesAndRestoresInOneTransaction(t *testing.T) {
 			s := newScene(t)
 			s.send(fmt.Sprintf(c.add, 1), "SET balance 100")
 			earlier := s.mistake(fmt.Sprintf(c.add, 2))
-			selection := s.mistake("MULTI", c.remove, "INCRBY balance 50", "EXEC")
+			selection := append(s.mistake("MULTI", c.remove, "INCRBY balance 50", "EXEC"), byDefault...)
 			s.send(fmt.Sprintf(c.add, 3))
 			writes := s.during(func() { s.undone(undo.Report{Restored: 1, Merged: 1, Elements: 1}, selection, "--merge") })
 			require.Equal(t, s.lastWrite(writes, "busy"), s.lastWrite(writes, "balance"), c.remove)
 			s.expect("100", "GET", "balance")
 			s.undone(undo.Report{Done: 2}, selection, "--merge")
-			s.undone(undo.Report{Done: 1, Conflicts: 1}, slices.Concat(earlier[:2], selection[2:]))
+			s.undone(undo.Report{Done: 1, Conflicts: 1}, slices.Concat(earlier[:2], selection[2:4]))
 		})
 	}
 }

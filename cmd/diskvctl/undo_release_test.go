@@ -8,7 +8,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -149,7 +148,7 @@ func (s *scene) plannedLetters(o undo.Options, prefixes []string) map[string]str
 	if _, err := u.Plan(t.Context()); err != nil {
 		require.ErrorIs(t, err, undo.ErrMixesJobs)
 	}
-	for _, step := range u.Steps(math.MaxInt) {
+	for step := range u.Steps() {
 		letters[strings.TrimPrefix(string(step.Key), o.Into)] = step.Action[:1]
 	}
 	for key, letter := range letters {

@@ -262,7 +262,7 @@ func TestTwoFlushesAreUndoneTheNewestFirst(t *testing.T) {
 		s := newScene(t)
 		s.send("RPUSH q 1 2")
 		older := s.mistake("FLUSHALL")
-		s.send("RPUSH q 3", "FLUSHALL", "RPUSH q 4")
+		s.send("CLIENT SETNAME another", "RPUSH q 3", "FLUSHALL", "RPUSH q 4") // the flushes of one program are one announcement
 		require.Contains(t, s.undo(older, "--merge").stdout, "undo it first")
 		status := retried(t, `(?s)next: .* --slot .*then: .* --slot `, at(t, s.Addrs...), "status").stdout
 		for _, flag := range regexp.MustCompile(`--slot \S+`).FindAllString(status, -1) {
@@ -325,7 +325,7 @@ func TestUndoTakesTheNameOfAnExpiry(t *testing.T) {
 		name := s.mistake("SET session 1 PX 50")[3] + ".0"
 		time.Sleep(5 * time.Second)
 		require.Contains(t, s.undo([]string{"--since", name}).stderr, "add --kind expiry")
-		s.undone(undo.Report{Restored: 1}, []string{"--since", name, "--kind", "expiry"})
+		s.undone(undo.Report{Restored: 1}, []string{"--since", name, "--kind", "expiry", "--key", "session"})
 	})
 }
 

@@ -86,6 +86,9 @@ func (c plainConn) mistake(lines ...string) []string {
 	return c.during(func() { c.send(lines...) })
 }
 
+// byDefault names the author of a mistake, so that a merge also selects what looks like the work of a worker.
+var byDefault = []string{"--by", "default"}
+
 // fill writes strings with a prefix and a number.
 func (c plainConn) fill(prefix string, keys int, value string) {
 	c.t.Helper()
@@ -266,7 +269,8 @@ func TestUndoLeavesConflictsAndSkipsWhatItHasDone(t *testing.T) {
 		got := s.undo(selection, "--yes", "--list", "1")
 		require.Equal(t, exitDifferent, got.status, got.stderr)
 		require.Regexp(t, `conflict: db 0 key "\w+": changed since, in \d+\.1 by default.* \(SET \w+ new\); --into PREFIX restores .*\n`, got.stdout)
-		require.Contains(t, got.stdout, "and 1 more finding, which a larger --list shows\nrestored 1 key; 2 conflicts left alone")
+		require.Contains(t, got.stdout, "and 1 more finding, which a larger --list shows\n")
+		require.Contains(t, got.stdout, "\nrestored 1 key; 2 conflicts left alone")
 		s.expect("old new ", "MGET", "calm", "written", "recreated")
 
 		s.send("SET calm later")
@@ -432,7 +436,8 @@ func TestUndoContinuesAfterAnInterrupt(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		got := undoAround(ctx, s.args(selection), interrupt)
-		fails(t, cli.ExitFailure, "to continue, run diskvctl undo", got)
+		fails(t, cli.ExitFailure, "interrupted after about 0 of 4000 keys; those stay written, and none returns twice: to continue, run diskvctl undo", got)
+		require.Contains(t, undoAround(ctx, s.args(selection), nil).stderr, "interrupted before the first write, so nothing has changed")
 
 		source, err := history.Open(t.Context(), s.from, history.Access{})
 		require.NoError(t, err)

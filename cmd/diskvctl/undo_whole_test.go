@@ -181,7 +181,7 @@ func TestUndoCountsTheFieldsWhoseFormerDeadlineHasPassed(t *testing.T) {
 			s.send("HSET h user ada cart tea gone 1 far 1", "HEXPIRE h 5 FIELDS 2 cart gone", "HEXPIRE h 9000 FIELDS 1 far")
 			selection := s.mistake(mistake)
 			time.Sleep(10 * time.Second)
-			require.Regexp(t, `note: .* deletes 1 field(?s:.*)would restore 1 key, and delete 1 field\n`, s.undo(selection).stdout)
+			require.Regexp(t, `risk: .* deletes 1 field(?s:.*)would restore 1 key, and delete 1 field\n`, s.undo(selection).stdout)
 			s.undone(undo.Report{Restored: 1, Fields: 1}, selection)
 			s.expect("2", "HLEN", "h")
 		})

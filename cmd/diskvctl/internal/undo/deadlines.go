@@ -151,7 +151,7 @@ func (e *entry) countLapsedFields() (n int, _ error) {
 func (e *entry) noteLapsedFields() error {
 	n, err := e.countLapsedFields()
 	if n > e.lapsedFields {
-		e.note(Note, "the undo deletes %s, whose former deadline has passed", cli.Count(n, "field"))
+		e.noteRisk(Removed, n, "the undo deletes %s, whose former deadline has passed", cli.Count(n, "field"))
 	}
 	e.lapsedFields = n
 	return err

@@ -94,7 +94,9 @@ func (u *Undo) report(e *entry) {
 	}
 	switch e.outcome {
 	case conflicts:
-		u.awaitsMerge = u.awaitsMerge || e.solvable
+		u.adviseOnQueue(e)
+		u.offers.count(e)
+		u.leavesLoss = u.leavesLoss || e.solvable || e.isStillAbsent()
 		u.tally.find(e.conflict().on(e, Conflict))
 		return
 	case expires:

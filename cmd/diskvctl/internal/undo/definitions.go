@@ -29,8 +29,11 @@ type definition struct {
 	exists, equal bool // at the end of the log
 	earlier       earlierUndo
 	conflict      *Write
-	late          *Write // a change after the preview
-	replaces      bool   // the present one must go
+	late          *Write               // a change after the preview
+	replaces      bool                 // the present one must go
+	present       *indexdef.Definition // of an index at the end of the log; may be nil
+	dropped       bool                 // it has been absent since the first selected write
+	aliases       []string             // the only ones to write, because the index is back otherwise
 }
 
 func (d *definition) counter(r *Report) *int64 {
@@ -52,8 +55,12 @@ func (d *definition) transaction() (since client.Since, commands [][][]byte) {
 		commands = append(commands, indexdef.Command(indexdef.Drop, d.index.Name))
 	}
 	since.DB = d.index.DB
-	commands = append(commands, indexdef.Command("FT.CREATE", slices.Concat([]string{d.index.Name}, d.index.Words)...))
-	for _, alias := range d.index.Aliases {
+	aliases := d.aliases
+	if aliases == nil {
+		aliases = d.index.Aliases
+		commands = append(commands, indexdef.Command("FT.CREATE", slices.Concat([]string{d.index.Name}, d.index.Words)...))
+	}
+	for _, alias := range aliases {
 		commands = append(commands, indexdef.Command("FT._ALIASADDIFNX", alias, d.index.Name))
 	}
 	return since, commands
@@ -64,6 +71,7 @@ type definitions struct {
 	all     []*definition
 	pending []*definition
 	created map[string]bool  // by the selected writes
+	aliases map[keyName]bool // those that the indexes have which were changed since the first selected write
 	drops   []uint64         // the slots of those that have dropped an index
 	sizes   []kv.IndexStatus // before the present write
 	unseen  bool             // a gap of the log may hide their changes
@@ -76,6 +84,10 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 		ds.drops = append(ds.drops, v.Slot)
 	}
 	selecting = selecting && v.selected && !p.namesKeys() && p.selection.HasDeletions()
+	if p.seeksOnlyFlushes() {
+		selecting = selecting && len(v.Indexes) > 0 && p.selection.HasKind(v.Write)
+	}
+	ds.followAliases(v.Indexes)
 	anyKind := len(p.selection.Kinds) == 0
 	for _, c := range v.Indexes {
 		index := c.Before
@@ -88,6 +100,8 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 			ds.add(v, p, former, c.Before != nil)
 		}
 		if d := ds.find(name); d != nil {
+			d.present = c.After
+			d.dropped = d.dropped || c.After == nil
 			d.observe(v, p, c.After != nil, c.After != nil && slices.Equal(c.After.Words, d.index.Words) && slices.Equal(c.After.Aliases, d.index.Aliases))
 			selects = selects || selecting && !d.earlier.holds()
 		}
@@ -105,6 +119,43 @@ func (ds *definitions) visit(v *visit, p *plan, selecting bool) (selects bool) {
 		}
 	}
 	return selects
+}
+
+// followAliases records which aliases some changes have freed or taken.
+func (ds *definitions) followAliases(changes []kv.IndexChange) {
+	if ds.aliases == nil {
+		ds.aliases = map[keyName]bool{}
+	}
+	mark := func(index *indexdef.Definition, taken bool) {
+		for i := 0; index != nil && i < len(index.Aliases); i++ {
+			ds.aliases[keyName{index.DB, index.Aliases[i]}] = taken
+		}
+	}
+	for _, c := range changes {
+		mark(c.Before, false)
+	}
+	for _, c := range changes {
+		mark(c.After, true)
+	}
+}
+
+// lostAliases returns the former aliases that an index lacks: the free ones, and those that name another index by now.
+func (ds *definitions) lostAliases(d *definition) (free, taken []string) {
+	for i := 0; d.index != nil && i < len(d.index.Aliases); i++ {
+		switch alias := d.index.Aliases[i]; {
+		case d.present != nil && slices.Contains(d.present.Aliases, alias):
+		case ds.aliases[keyName{d.index.DB, alias}]:
+			taken = append(taken, alias)
+		default:
+			free = append(free, alias)
+		}
+	}
+	return free, taken
+}
+
+// isRecreated reports whether a client has created a dropped index again, with its former schema.
+func (d *definition) isRecreated() bool {
+	return d.dropped && d.present != nil && slices.Equal(d.present.Words, d.index.Words)
 }
 
 // dropping reports whether a selected FT.DROPINDEX DD has keys left to delete in the state of a group.
@@ -175,21 +226,45 @@ func (d *definition) observe(v *visit, p *plan, exists, equal bool) {
 // decide reports the conflicts, and keeps the other definitions that need a write.
 func (ds *definitions) decide(live *survey, overwrite bool, t *tally) {
 	for _, d := range ds.all {
+		free, taken := ds.lostAliases(d)
+		lost := ""
+		if all := slices.Concat(free, taken); len(all) > 0 {
+			lost = fmt.Sprintf("; it lacks its former aliases %.100q, which FT.ALIASUPDATE returns", all)
+		}
 		switch {
 		case d.earlier.holds() && d.earlier.followed && !d.exists:
 			t.find(Finding{Kind: Conflict, Text: d.name + ": an earlier undo has restored it, and it was removed again: to take that back, begin the selection after that undo"})
 		case d.earlier.holds() || d.equal:
 		case overwrite && d.late != nil:
 			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.late.asConflict() + "; " + advicePreview})
+		case d.isRecreated() && !ds.unseen:
+			d.aliases = free
+			d.memory = 0
+			if len(free) > 0 {
+				ds.schedule(d, live)
+			}
+			d.noteTaken(taken, t)
 		case overwrite || d.conflict == nil && !d.exists:
 			d.replaces = overwrite && (d.exists || ds.unseen) && !ds.lateGap
-			d.shard = live.shardOf(d.first.Group)
-			ds.pending = append(ds.pending, d)
+			ds.schedule(d, live)
+			d.noteTaken(taken, t)
 		case d.conflict != nil:
-			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.conflict.asConflict()})
+			t.find(Finding{Kind: Conflict, Text: d.name + ": " + d.conflict.asConflict() + lost})
 		default:
-			t.find(Finding{Kind: Conflict, Text: d.name + ": it exists in another form, which only --overwrite replaces"})
+			t.find(Finding{Kind: Conflict, Text: d.name + ": it exists in another form, which only --overwrite replaces" + lost})
 		}
+	}
+}
+
+func (ds *definitions) schedule(d *definition, live *survey) {
+	d.shard = live.shardOf(d.first.Group)
+	ds.pending = append(ds.pending, d)
+}
+
+// noteTaken tells of the former aliases that stay with other indexes.
+func (d *definition) noteTaken(aliases []string, t *tally) {
+	if len(aliases) > 0 {
+		t.find(Finding{Risk: Omitted, Count: len(aliases), Text: fmt.Sprintf("%s: its former aliases %.100q name another index now, and stay there", d.name, aliases)})
 	}
 }
 

@@ -18,17 +18,19 @@ type entry struct {
 	first        *event      // the first selected write
 	unit         *unit       // nil: the key is independent
 	queue        *jobs.Queue // nil: none
+	life         lifetime    // of a key that has expired
 	unindexed    int64       // the memory that the indexes have freed with its changes
 	drafted      int64       // the memory of the drafts that other runs have left
 	run          uint64      // the random id of this run
 	prefix       int         // the bytes that Into has added to the name
 	shard        shard.ID
 	db           uint8
-	revived      bool // it returns although its deadline has passed
-	removedAgain bool // it has expired or was evicted several times
+	revived      bool // no client has removed it, or it is a copy; so it may return although its deadline has passed
+	removedAgain bool // it has several selected removals, of which only the last one counts
 	copies       bool // key is a new name, which must not exist
 	derived      bool // it may have a value that another key of its unit has lost; see derived.go
 	cut          bool // one of its writes has done more than remove, and has keys outside the selection
+	swept        bool // it is part of a sweep
 	divides      bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations
@@ -59,9 +61,11 @@ type observations struct {
 	trail    trail
 	unseen   *Write // stands for writes that no log shows
 	earlier  earlierUndo
-	lost     *lost // only for a merge
+	lost     *lost // nil unless a merge may need it
 	lostType kv.Type
-	late     *Write // the first write of a client that the shown plan lacks
+	fields   *fieldLog // nil unless a selected write has replaced a field
+	popped   []uint64  // hashes of the elements that workers have taken in writes which the undo takes back
+	late     *Write    // the first write of a client that the shown plan lacks
 
 	removals  int   // selected writes that have deleted it
 	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none

@@ -91,19 +91,20 @@ func (e *entry) finding(kind Kind, format string, args ...any) Finding {
 
 // Report counts keys, unless a field says otherwise.
 type Report struct {
-	Restored  int64 `json:"restored"`
-	Deleted   int64 `json:"deleted"`
-	Fields    int64 `json:"deleted_fields"` // of restored hashes, because their former deadlines have passed
-	Merged    int64 `json:"merged"`
-	Elements  int64 `json:"elements"`  // that return to the merged keys
-	Done      int64 `json:"done"`      // by an earlier run, or absent then and now
-	Expired   int64 `json:"expired"`   // neither restored nor deleted
-	Conflicts int64 `json:"conflicts"` // also indexes and libraries
-	Refused   int64 `json:"refused"`   // the same
-	Unplanned int64 `json:"unplanned"` // whose write has ended otherwise than the plan has said
-	Indexes   int64 `json:"indexes"`
-	Libraries int64 `json:"libraries"`
-	Evicted   int64 `json:"evicted"` // by the group, during the undo
+	Restored       int64 `json:"restored"`
+	Deleted        int64 `json:"deleted"`
+	Fields         int64 `json:"deleted_fields"` // of restored hashes, because their former deadlines have passed
+	Merged         int64 `json:"merged"`
+	Elements       int64 `json:"elements"`        // that return to the merged keys
+	ReplacedFields int64 `json:"replaced_fields"` // that get their former values in the merged keys
+	Done           int64 `json:"done"`            // by an earlier run, or absent then and now
+	Expired        int64 `json:"expired"`         // neither restored nor deleted
+	Conflicts      int64 `json:"conflicts"`       // also indexes and libraries
+	Refused        int64 `json:"refused"`         // the same
+	Unplanned      int64 `json:"unplanned"`       // whose write has ended otherwise than the plan has said
+	Indexes        int64 `json:"indexes"`
+	Libraries      int64 `json:"libraries"`
+	Evicted        int64 `json:"evicted"` // by the group, during the undo
 
 	// MergedConflicts are both in Merged and in Conflicts, because they keep what the selected writes have added or replaced.
 	MergedConflicts int64 `json:"-"`
@@ -117,8 +118,9 @@ func (r *Report) count(e *entry) {
 	switch {
 	case e.merges:
 		r.Merged++
-		r.Elements += int64(len(e.lost.elements) - e.taken)
-		if e.gained {
+		r.Elements += int64(len(e.lost.elements) - e.taken - e.replaces)
+		r.ReplacedFields += int64(e.replaces)
+		if e.keepsGains {
 			r.MergedConflicts++
 		}
 	case e.deletes():

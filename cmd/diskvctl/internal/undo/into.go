@@ -61,19 +61,7 @@ func (e *entry) copy(prefix string) *entry {
 	return &entry{
 		key: key, db: e.db, run: e.run, shard: shard.Of([]byte(key)), before: e.before, first: e.first, unindexed: e.unindexed,
 		prefix: len(prefix), revived: e.revived || e.queue == nil, copies: true, queue: e.queue,
-	}
-}
-
-// noteRevivedCopies tells of the copies that lose a deadline.
-func (u *Undo) noteRevivedCopies() {
-	n := 0
-	for _, e := range u.pending {
-		if e.copies && e.deadline == 0 && e.before.Deadline() != 0 {
-			n++
-		}
-	}
-	if n > 0 {
-		u.tally.find(Finding{Kind: Note, Text: "the former deadline of " + cli.Count(n, "key") + " has passed, so the copy gets none, and stays until you delete it"})
+		life: e.life, removedAgain: e.removedAgain, observations: observations{popped: e.popped},
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 
-	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
 
@@ -122,24 +121,4 @@ func beginsWith(list iter.Seq[[]byte], part []element) bool {
 		n++
 	}
 	return sum == 0
-}
-
-// observeTrim records a change if it is an LTRIM outside the selection.
-func (l *lost) observeTrim(v *visit, at moment) {
-	if v.selected || !hasName(v.Args(), "LTRIM") {
-		return
-	}
-	l.trims = append(l.trims, &event{at, v.described()})
-	l.trims = l.trims[max(len(l.trims)-checkedLosses, 0):]
-}
-
-// laterTrim returns a trim outside the selection whose elements no undo has returned, or nil.
-func (l *lost) laterTrim(st *standing) *Write {
-	for _, trim := range slices.Backward(l.trims) {
-		merges := func(s *step) bool { return s.isMerge() && s.undo.Lists(undomark.Merge, trim.Slot) }
-		if st.holds(trim.moment) && !slices.ContainsFunc(st.steps, merges) {
-			return trim.Write
-		}
-	}
-	return nil
 }

@@ -59,6 +59,7 @@ type edit struct {
 	vanished bool      // a collection has lost all elements, and removed does not list them
 	removed  []element // not those that have only got another value
 	gained   bool      // it has done more than remove
+	replaced bool      // an element has got another value
 	dropped  bool      // a stream has lost a group, a consumer or a pending entry, which no merge returns
 }
 
@@ -84,6 +85,7 @@ func editOf(c *history.Change) (e edit, _ error) {
 		name := nameOf(t, words)
 		if added[name] > 0 {
 			added[name]--
+			e.replaced = true
 		} else if t != kv.TypeStream || isStreamEntry(words) {
 			e.removed = append(e.removed, words)
 		} else {
@@ -100,6 +102,10 @@ type loss struct {
 	before   kv.Value // of a list that has lost a part
 	elements []element
 	freed    int64 // memory
+
+	// For a stream, since collect:
+	returning []element
+	groups    []stream.GroupContent // if it has lost all
 }
 
 // naming is a write that has given a name a value.
@@ -174,10 +180,11 @@ type lost struct {
 	written     map[string][]naming // by name
 	hasMerged   bool                // an earlier merge has returned elements with names
 	left, right int                 // later pushes
-	trims       []*event            // the newest later LTRIMs outside the selection
-	contested   []moment            // the writes of clients to names that a merge has then returned, since collect
-	merged      kv.Value            // a stream before its first merge since collect
-	redating    redating            // since collect
+	trims       []laterTrim
+	positions   map[string][]position // by consumer group
+	contested   []moment              // the writes of clients to names that a merge has then returned, since collect
+	merged      kv.Value              // a stream before its first merge since collect
+	redating    redating              // since collect
 
 	deadline time.Time // that of the decision, by the local clock
 
@@ -202,7 +209,6 @@ func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type
 	l.redating.observe(v, c)
 	if t == kv.TypeList {
 		l.observeList(v, c)
-		l.observeTrim(v, at)
 		return nil
 	}
 	if !c.After.Exists() || c.After.Type() != t {
@@ -214,6 +220,9 @@ func (l *lost) observe(v *visit, at, series moment, c *history.Change, t kv.Type
 	d, err := history.Compare(*c)
 	if err != nil {
 		return err
+	}
+	if t == kv.TypeStream {
+		l.observePositions(at, d)
 	}
 	if l.written == nil {
 		l.written = map[string][]naming{}
@@ -291,6 +300,7 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 	var listParts []*listPart
 	for i := range l.losses {
 		s := &l.losses[i]
+		s.returning = nil
 		if !st.holds(s.at.moment) || e.lostType == kv.TypeList && merged[s.at.moment] {
 			continue
 		}
@@ -300,6 +310,9 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		}
 		if len(part) > 0 || e.lostType == kv.TypeStream {
 			l.freed += s.freed
+		}
+		if e.lostType == kv.TypeStream {
+			s.returning = part
 		}
 		l.turn(e.lostType, part)
 		if e.lostType == kv.TypeList {
@@ -345,7 +358,7 @@ func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _
 		case superseded(nameOf(e.lostType, words)):
 			l.countLeftOut(s, words, e, st)
 			continue
-		case e.lostType == kv.TypeHash && fieldDate(words) != 0 && fieldDate(words) <= e.decidedAt:
+		case e.lostType == kv.TypeHash && hasLapsed(words, e.decidedAt):
 			if !e.revived {
 				continue
 			}
@@ -361,6 +374,7 @@ func (l *lost) returning(s *loss, e *entry, st *standing) (elements []element, _
 		return nil, err
 	}
 	content := item.Collection.Stream()
+	s.groups = content.Groups
 	if l.last.Less(content.Last) {
 		l.last = content.Last
 	}

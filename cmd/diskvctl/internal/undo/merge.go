@@ -14,6 +14,7 @@ import (
 )
 
 // A merge only adds, so it does not watch its key, and a busy key cannot starve it. fence.go keeps other undos out.
+// The exception is a merge that replaces fields; see fields.go.
 
 // mergedElements is the most elements of a hash, set or sorted set in one transaction.
 const mergedElements = 1024
@@ -141,7 +142,7 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 // countTaken counts the elements of a step whose names a client has taken after the log was read. In a set that changes nothing.
 func (e *entry) countTaken(commands [][][]byte, replies []client.Value) {
 	const zaddWords = 3 // before the pairs
-	if e.lostType == kv.TypeSet {
+	if e.lostType == kv.TypeSet || e.replaces > 0 {
 		return
 	}
 	for i, args := range commands {
@@ -191,7 +192,6 @@ func mergeCommand(e *entry, length int64) [][]byte {
 }
 
 // additions yields the commands of each transaction that adds elements to a hash, set or sorted set, and whether more follow.
-// None replaces a value.
 func additions(e *entry) iter.Seq2[[][][]byte, bool] {
 	return func(yield func([][][]byte, bool) bool) {
 		for rest := e.lost.elements; len(rest) > 0; {
@@ -206,6 +206,9 @@ func additions(e *entry) iter.Seq2[[][][]byte, bool] {
 
 // stepLength returns how many of some elements fit into one transaction.
 func stepLength(e *entry, rest []element) (n int) {
+	if e.replaces > 0 { // a second step could not watch the key
+		return len(rest)
+	}
 	for cost := 0; n < min(len(rest), mergedElements); n++ {
 		cost += costOf(rest[n]) + len(e.key)
 		if n > 0 && cost > batchBytes {
@@ -216,6 +219,9 @@ func stepLength(e *entry, rest []element) (n int) {
 }
 
 func addCommands(e *entry, elements []element) (commands [][][]byte) {
+	if e.replaces > 0 {
+		return replaceCommands(e, elements)
+	}
 	if e.lostType == kv.TypeSet {
 		return [][][]byte{append(resp.Words("SADD ?", e.key), slices.Concat(elements...)...)}
 	}

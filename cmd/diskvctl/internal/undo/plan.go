@@ -39,28 +39,32 @@ type plan struct {
 	// ends has the last slot of each group that can have selected writes. It is nil during the first reading.
 	ends map[shard.GroupID]uint64
 
-	writes       selected
-	keys         [kv.MaxDatabases]map[string]*entry
-	shards       [shard.Count]bool // those of the keys
-	drafts       seenDrafts
-	run          uint64 // a random id
-	preview      Preview
-	definitions  definitions
-	notes        []Finding
-	removedAgain int // keys of which only the last expiry or eviction counts
-	cutWrites    int // selected writes that also change keys outside the selection
-	undos        undoFilter
-	sweeps       []sweep
-	derivations  derivations
-	returns      returns
-	prefix       string         // that Into has added to the keys
-	joints       []*jointWrite  // only for an overwrite
-	restores     map[place]bool // the writes of undos that follow the shown plan
-	merging      bool
-	overwriting  bool
-	partial      bool
-	shown        bool  // the operator has seen the counts
-	err          error // the first value that could not be read
+	writes      selected
+	keys        [kv.MaxDatabases]map[string]*entry
+	shards      [shard.Count]bool // those of the keys
+	drafts      seenDrafts
+	run         uint64 // a random id
+	preview     Preview
+	definitions definitions
+	notes       []Finding
+	cutWrites   int // selected writes that also change keys outside the selection
+	undos       undoFilter
+	work        workFilter
+	lifetimes   lifetimes
+	coverage    coverage
+	sweeps      []sweep
+	derivations derivations
+	returns     returns
+	prefix      string         // that Into has added to the keys
+	joints      []*jointWrite  // only for an overwrite
+	restores    map[place]bool // the writes of undos that follow the shown plan
+	merging     bool
+	replacing   bool
+	copying     bool
+	overwriting bool
+	partial     bool
+	shown       bool  // the operator has seen the counts
+	err         error // the first value that could not be read
 }
 
 func newPlan(o *Options) *plan {
@@ -68,7 +72,9 @@ func newPlan(o *Options) *plan {
 	return &plan{
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
-		returns: returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
+		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
+		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
+		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
 
@@ -141,10 +147,16 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	selecting := p.ends == nil
 	v.selected = (v.byClient() || len(p.selection.Kinds) > 0) && p.selection.HasWrite(w) && (selecting || w.Origin.Slot <= p.ends[group])
+	if selecting && v.selected {
+		defer p.lifetimes.follow(v, p.selection) // an expiry needs what precedes it
+	}
 	if !v.selected && p.writes.count == 0 {
 		return
 	}
 	mark := w.Mark()
+	if mark.Kind == "" {
+		p.err = cmp.Or(p.err, p.skipWork(v, selecting))
+	}
 	if mark.Kind != "" || len(p.drafts) > 0 {
 		p.drafts.note(w)
 	}
@@ -174,6 +186,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		v.mark = mark.Of(c.Key)
 		if selected && selecting {
 			p.add(v, &c)
+			p.coverage.count(v, &c)
 		}
 		e := p.keys[c.DB][string(c.Key)]
 		if e == nil {
@@ -199,6 +212,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		return
 	}
 	p.noteOthers(v)
+	p.noteSpared(v, selected)
 	if v.gains && len(changed)+len(kept) > 0 {
 		for _, e := range kept {
 			e.divides = e.divides || len(changed) > 0
@@ -214,7 +228,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	p.err = cmp.Or(p.err, p.noteUnselected(v))
 	if !v.gains && len(changed) > 1 && isSweep(w) {
-		p.sweeps = append(p.sweeps, changed)
+		p.addSweep(changed)
 	}
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)
@@ -275,13 +289,13 @@ func (p *plan) noteArrivals(v *visit) {
 }
 
 // add records the change of a selected write, unless its key has an earlier one. Of several expiries or evictions of a
-// whole key, the last one counts, unless a merge returns them all.
+// whole key, the last one counts, unless a merge returns them all. So it does of several flushes of a key that no merge takes.
 func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
-	again := e != nil && e.revived && !v.byClient() && !e.after.Exists() && !c.After.Exists()
-	mergesBoth := again && e.lost != nil && e.lostType == c.Before.Type()
+	again := e != nil && !e.after.Exists() && !c.After.Exists() && (e.revived && !v.byClient() || p.seeksOnlyFlushes() && !isMergeable(e.before))
+	mergesBoth := again && p.merging && e.lost != nil && e.lostType == c.Before.Type()
 	if again && !mergesBoth {
-		p.countRemovedAgain(e)
+		e.removedAgain = true
 		if at.before(e.first.moment) {
 			return
 		}
@@ -301,122 +315,8 @@ func (p *plan) add(v *visit, c *history.Change) {
 	e.first = at
 	e.before = c.Before
 	e.revived = !v.byClient()
+	e.life = p.lifetimes.of(v, c)
 	p.writes.tenure = min(p.writes.tenure, at.tenure)
-}
-
-func (p *plan) countRemovedAgain(e *entry) {
-	if !e.removedAgain {
-		e.removedAgain = true
-		p.removedAgain++
-	}
-}
-
-// noteRemovedAgain tells of the values that a later expiry or eviction hides.
-func (p *plan) noteRemovedAgain() {
-	if p.removedAgain > 0 {
-		p.note(Note, "the selection removes %s more than once, and only the last value returns: --merge returns all elements of a collection, "+
-			"and --into with an earlier --until copies an earlier value", cli.Count(p.removedAgain, "key"))
-	}
-}
-
-// observe records a change of a key of the plan.
-func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) error {
-	at := v.eventOf(c.Key)
-	if at.before(e.first.moment) {
-		return nil
-	}
-	if e.last == nil || !at.before(e.last.moment) {
-		e.last = at
-		e.now = c.After
-	}
-	e.earlier.observe(v, at, e.first.Write, p, selected)
-	if selected && !c.After.Exists() && (c.Deleted || len(p.selection.Kinds) > 0) {
-		e.removals++
-		e.earlier.observeRemoval(v, at)
-	}
-	isFirst := at.moment == e.first.moment
-	s := step{moment: at.moment, selected: selected, foreign: v.byClient() && !selected, deleted: c.Deleted}
-	if v.mark.Kind == undomark.Merge {
-		s.unfinished = v.leavesMergeUnfinished(e)
-	}
-	if s.foreign && !v.undoes(e.first.Slot) {
-		if err := e.observeDeadline(v, c); err != nil {
-			return err
-		}
-		e.cleared = e.cleared || c.Deleted
-		p.noteLate(e, v.described, p.preview.missesSlot(v.group, v.Slot))
-	}
-	if s.foreign && v.mark.Kind == "" {
-		if err := e.observeStub(c); err != nil {
-			return err
-		}
-	}
-	if selected {
-		edit, err := editOf(c)
-		if err != nil {
-			return err
-		}
-		s.gained = edit.gained
-		p.observeSelected(v, at, e, c, edit)
-	}
-	if isFirst && !s.foreign {
-		e.firstGained = e.firstGained || s.gained
-	} else {
-		e.trail.add(v, s, c)
-	}
-	if e.lost == nil {
-		return nil
-	}
-	series := at.moment
-	if n := len(e.trail); n > 0 && e.trail[n-1].end == at.Position {
-		series = e.trail[n-1].moment
-	}
-	return e.lost.observe(v, at.moment, series, c, e.lostType)
-}
-
-// noteLate records a write of a client that the plan has not counted, if it is the first one of its key.
-func (p *plan) noteLate(e *entry, write func() *Write, afterPreview bool) {
-	e.previewed = e.previewed || !afterPreview
-	if (p.shown || afterPreview) && e.late == nil {
-		e.late = write()
-	}
-}
-
-// noteUnseen records that a key may have writes which no log shows.
-func (p *plan) noteUnseen(e *entry, unseen *Write, afterPreview bool) {
-	e.unseen = unseen
-	p.noteLate(e, func() *Write { return unseen }, afterPreview)
-}
-
-// observeSelected records what a selected write has removed from a key, and whether it has done more.
-func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change, edit edit) {
-	if e.selected == nil || !at.before(e.selected.moment) {
-		e.selected = at
-		e.after = c.After
-	}
-	v.gains = v.gains || edit.gained && v.byClient()
-	e.gained = e.gained || edit.gained
-	if !edit.vanished && len(edit.removed) == 0 {
-		return
-	}
-	e.mixed = e.mixed || e.shrank && e.lostType != c.Before.Type()
-	e.shrank = true
-	e.exchanged = e.exchanged || v.byClient() && (edit.gained || edit.dropped)
-	e.lostType = c.Before.Type()
-	if !p.merging {
-		return
-	}
-	if e.lost == nil {
-		e.lost = new(lost)
-	}
-	at.Write = v.described()
-	s := loss{at: at, elements: edit.removed, freed: max(memoryOf(c.Before)-memoryOf(c.After), 0)}
-	if edit.vanished {
-		s.whole = c.Before
-	} else if e.lostType == kv.TypeList {
-		s.before = c.Before
-	}
-	e.lost.losses = append(e.lost.losses, s)
 }
 
 // chargeIndexes divides the memory that the indexes have freed in a write among its keys. The undo of a key needs it again.
@@ -469,11 +369,16 @@ func (p *plan) noteOthers(v *visit) {
 }
 
 func (p *plan) note(kind Kind, format string, args ...any) {
-	p.notes = append(p.notes, Finding{Kind: kind, Text: fmt.Sprintf(format, args...)})
+	p.notes = append(p.notes, Finding{Kind: kind, Text: fmt.Sprintf(format, args...), Reason: format})
 }
 
 // namesKeys reports whether the selection asks for certain keys, and so for nothing else.
 func (p *plan) namesKeys() bool { return len(p.selection.Keys)+len(p.selection.Prefixes) > 0 }
+
+// seeksOnlyFlushes reports whether the selection has no other kind of write.
+func (p *plan) seeksOnlyFlushes() bool {
+	return slices.Equal(p.selection.Kinds, []history.Kind{history.KindFlush})
+}
 
 // filtersKeys reports whether the selection may leave out some keys of a write.
 func (p *plan) filtersKeys() bool { return p.namesKeys() || len(p.selection.DBs) > 0 }

@@ -85,6 +85,15 @@ func (u *Undo) adviceForQueue(q *jobs.Queue) remark {
 	return say("%s restores this queue under another name", u.queues.flags(q))
 }
 
+// adviseOnQueue replaces the advice for a conflict in a queue that no undo in place returns.
+func (u *Undo) adviseOnQueue(e *entry) {
+	counter := u.queues.counters[e.queue]
+	if counter == nil || counter.outcome != conflicts || e.changedIn == nil || u.Merge && u.Force {
+		return
+	}
+	e.ruling = ruling{outcome: conflicts, why: u.adviceForQueue(e.queue), changedIn: e.changedIn}
+}
+
 // requireQueues lets the keys of a queue return only once, only with their counter, and only with the queues that flows connect.
 // A counter that has begun anew has yet to reach the ids of old jobs, and a new job with such an id would run twice.
 func (u *Undo) requireQueues(g *graph, entries []*entry) {
@@ -133,7 +142,7 @@ func (g *graph) counterOrCopy(counter *entry, copied bool) needs.Node {
 }
 
 // noteAwayQueues reports the queues that have come to need a copy since its last call. It returns the counters that have begun anew.
-func (u *Undo) noteAwayQueues() (restarted []*entry) {
+func (u *Undo) noteAwayQueues() (restarted []*entry, _ error) {
 	qs, returned := &u.queues, u.returnedQueues()
 	for _, q := range qs.All {
 		counter := qs.counters[q]
@@ -149,14 +158,22 @@ func (u *Undo) noteAwayQueues() (restarted []*entry) {
 		}
 		u.tally.find(counter.finding(Note, why, qs.flags(q)).risking(SharedIDs, 1).alone())
 		u.noteJobs(nil, q.NoteOnFlows())
+		n, err := q.NoteOnActiveJobsInCopy(u.plan)
+		if err != nil {
+			return nil, err
+		}
+		u.noteJobs(nil, n)
 	}
-	return restarted
+	return restarted, nil
 }
 
 // checkCounters reports the queues that stay away, and returns an error for those with new ids if refuse is set.
 // With limited, it also does so for a counter that has begun anew after the preview.
 func (u *Undo) checkCounters(refuse, limited bool) error {
-	restarted := u.noteAwayQueues()
+	restarted, err := u.noteAwayQueues()
+	if err != nil {
+		return err
+	}
 	restartedAfterPreview := slices.ContainsFunc(restarted, func(e *entry) bool { return e.late != nil && !e.previewed })
 	if limited && restartedAfterPreview {
 		refuse = true

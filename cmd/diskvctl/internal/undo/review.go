@@ -27,6 +27,9 @@ func (r *review) collect(entries []*entry) {
 
 // needsReview reports whether the write of a key may have met a client's write that its guard has missed.
 func (e *entry) needsReview() bool {
+	if e.replaces > 0 {
+		return hasMembers(e.now)
+	}
 	if e.merges {
 		return e.mergesByName() || e.regainsDeadline() || e.unit != nil
 	}
@@ -34,13 +37,16 @@ func (e *entry) needsReview() bool {
 }
 
 // mergesByName reports whether a client's write can take the place of an element that returns.
-func (e *entry) mergesByName() bool { return e.merges && e.lostType != kv.TypeList }
+func (e *entry) mergesByName() bool { return e.onlyAdds() && e.lostType != kv.TypeList }
+
+// onlyAdds reports whether the key merges, and loses nothing by that.
+func (e *entry) onlyAdds() bool { return e.merges && e.replaces == 0 }
 
 // finishReview judges the waiting keys, after the plan has seen their writes.
 func (u *Undo) finishReview() error {
 	for _, e := range u.review.waiting {
 		delete(u.plan.keys[e.db], e.key)
-		if !e.merges {
+		if !e.onlyAdds() {
 			u.reviewRestore(e)
 		} else if err := u.reviewMerge(e); err != nil {
 			return e.unreadable(err)

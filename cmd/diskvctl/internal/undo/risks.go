@@ -10,15 +10,29 @@ import (
 
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
-	u.noteRevivedCopies()
 	u.noteReturned()
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)
-		if err := u.noteReturningJobs(e); err != nil {
-			return e.unreadable(err)
+		u.noteEarlierValues(e)
+		for _, note := range []func(*entry) error{u.noteReturningJobs, u.notePopped, u.noteRedelivery, u.noteLostDeadlines} {
+			if err := note(e); err != nil {
+				return e.unreadable(err)
+			}
 		}
 	}
 	return nil
+}
+
+// noteEarlierValues tells of a key whose last removal hides earlier ones.
+func (u *Undo) noteEarlierValues(e *entry) {
+	if !e.removedAgain {
+		return
+	}
+	advice := "--into with an earlier --until copies an earlier value"
+	if isMergeable(e.before) && !u.Merge && !e.copies {
+		advice = "--merge returns the elements of each removal, and " + advice
+	}
+	u.tally.find(e.finding(Note, "the selection removes it more than once, and only the last value returns: "+advice).risking(Omitted, 1))
 }
 
 // returningContent returns hashes of the elements that a pending key gets back.

@@ -34,12 +34,17 @@ type ruling struct {
 	notes     []Finding    // that hold unless it is a conflict
 	discards  int64        // the later writes that it loses
 
+	replaces int // fields that its merge gives their former values; see fields.go
+
 	merges     bool
+	keepsGains bool // its merge leaves what the selected writes have added
 	overwrites bool // its restore discards later writes
 	absent     bool // it must end up absent, and is absent
 	transient  bool // it was absent before too; see transient.go
 	blocks     bool // it is done, but not in a way that lets the other keys of its writes return
 	solvable   bool // a further undo, such as one with Merge, would solve its conflict
+
+	offersMerge, offersFields bool // that flag alone would solve it, as far as its own history tells
 }
 
 // leave makes the key a conflict.
@@ -59,6 +64,11 @@ func (v *ruling) spare() {
 
 func (e *entry) note(kind Kind, format string, args ...any) {
 	e.notes = append(e.notes, e.finding(kind, format, args...))
+}
+
+// risk returns a finding that is only a risk.
+func (e *entry) risk(r Risk, count int, format string, args ...any) Finding {
+	return e.finding("", format, args...).risking(r, count)
 }
 
 // noteRisk adds a note that is also a risk.
@@ -87,6 +97,9 @@ func (u *Undo) judge(e *entry) error {
 		e.deadline = e.now.Deadline()
 	}
 	switch {
+	case e.expired && e.revived: // it has expired rightly, whatever has become of its name
+		e.ruling = ruling{outcome: expires, why: e.rightExpiry(), absent: !e.now.Exists()}
+		return nil
 	case since.first == nil:
 	case e.isOutlived() && (u.Overwrite || u.Merge && e.selected.moment == e.first.moment): // a further loss may have a later deadline
 		e.ruling = ruling{outcome: expires, why: say("%s, so it keeps what a client has written since", e.expiry())}
@@ -217,16 +230,18 @@ func (e *entry) changesSince(st *standing) changesSince {
 // setDeadline sets the deadline that the key gets at a time in Unix ms, and whether that has passed.
 func (e *entry) setDeadline(now int64, changedSince bool) {
 	e.decidedAt = now
-	e.deadline = e.before.Deadline()
+	e.deadline = max(e.before.Deadline(), e.life.furthest)
 	passed := e.deadline != 0 && e.deadline <= now
 	switch {
+	case passed && e.life.bounded:
 	case changedSince && e.isKeptAlive(now):
 		e.deadline = e.now.Deadline()
 		passed = false
-	case e.revived && passed:
+	case passed && e.outlivesDeadline():
 		e.deadline = 0
+		passed = false
 	}
-	e.expired = !e.revived && (passed || e.fieldsExpired())
+	e.expired = passed || !e.revived && e.fieldsExpired()
 }
 
 // fieldsExpired reports whether the former value is a hash whose fields have all expired.
@@ -236,6 +251,15 @@ func (e *entry) fieldsExpired() bool {
 		moment = min(moment, former-1)
 	}
 	return e.before.ExpiredAt(moment)
+}
+
+// rightExpiry returns the text for a key that stays expired, although the selection has its expiry.
+func (e *entry) rightExpiry() remark {
+	const text = "the furthest deadline that it has had has passed, at %s"
+	if e.queue != nil {
+		return say(text, Date(time.UnixMilli(e.deadline)))
+	}
+	return say(text+"; --key or --prefix returns it without one", Date(time.UnixMilli(e.deadline)))
 }
 
 func (e *entry) expiry() string {

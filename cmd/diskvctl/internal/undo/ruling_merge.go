@@ -8,8 +8,36 @@ import (
 	"diskv/kv"
 )
 
-// judgeConflict judges a key that a client has changed since: it merges, or stays.
+// judgeConflict judges a key that a client has changed since: it gets its former fields, merges, or stays.
 func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
+	if e.fields == nil || e.unseen != nil || changedIn.Slot == "" || e.mixed || e.expired {
+		return u.judgeLosses(e, changedIn)
+	}
+	fields, err := e.planFields()
+	if err != nil {
+		return err
+	}
+	advice, plain := u.adviceForFields(e, fields)
+	switch {
+	case u.Fields && plain:
+		u.replaceFields(e, fields)
+		return nil
+	case fields.wasUndone && fields.isWhole() && len(fields.returning) == 0 && (u.Fields || !e.shrank):
+		e.outcome = isDone
+		return nil
+	}
+	err = u.judgeLosses(e, changedIn)
+	if e.outcome == conflicts {
+		e.why = advice.and(e.why)
+		e.offersFields = plain
+	} else if !advice.isEmpty() && !e.listed {
+		e.notes = append(e.notes, advice.on(e, Note))
+	}
+	return err
+}
+
+// judgeLosses is judgeConflict for a key that gets no former fields.
+func (u *Undo) judgeLosses(e *entry, changedIn *Write) error {
 	switch {
 	case !e.before.Exists() && !e.shrank:
 		e.leave(say("--overwrite deletes it"))
@@ -23,7 +51,7 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 	case e.exchanged && !u.Partial:
 		e.leaveForNow(say("a write has both removed elements and changed others, and is undone whole or not at all; --merge --partial returns only the lost elements, and " + adviceInto))
 	case !u.Merge:
-		e.leaveForNow(say(adviceMerge))
+		return u.adviseMerge(e, changedIn)
 	default:
 		obstacle := u.obstacleToMerge(e)
 		if obstacle.isEmpty() {
@@ -35,10 +63,39 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 	return nil
 }
 
+// adviseMerge makes a key a conflict, with the advice that a trial of its merge yields.
+func (u *Undo) adviseMerge(e *entry, changedIn *Write) error {
+	trial := *e
+	trial.lost = new(*e.lost)
+	trial.notes = nil
+	obstacle := u.obstacleToMerge(&trial)
+	if obstacle.isEmpty() {
+		trial.listed = true // so it notes nothing
+		if err := u.judgeMerge(&trial, changedIn); err != nil {
+			return err
+		}
+	}
+	switch {
+	case !obstacle.isEmpty():
+		e.leaveForNow(say("--merge cannot return its lost elements yet").and(obstacle))
+	case trial.merges:
+		e.leaveForNow(say(adviceMerge))
+		e.offersMerge = true
+	case trial.solvable:
+		e.leaveForNow(trial.why)
+	case trial.lost.anew:
+		e.leave(trial.why)
+	default:
+		e.leave(say("none of its lost elements can return; " + adviceInto))
+	}
+	e.changedIn = changedIn
+	return nil
+}
+
 // mayMerge reports whether a merge can return what the selected writes have removed from a key.
 func (e *entry) mayMerge() bool {
 	switch {
-	case !e.shrank || e.mixed || e.expired:
+	case e.lost == nil || !e.shrank || e.mixed || e.expired:
 		return false
 	case e.gained && e.unit != nil: // its writes would return only in part
 		return false
@@ -88,6 +145,7 @@ func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 		return nil
 	}
 	e.merges = returns
+	e.keepsGains = e.gained
 	if !returns {
 		e.outcome = isDone
 	}
@@ -108,27 +166,32 @@ func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 	if !returns {
 		return nil
 	}
-	return e.noteMerge()
+	return u.noteMerge(e)
 }
 
 // noteMerge notes what a merge does to the deadline of a key, to its consumers, and to the order of its elements.
-func (e *entry) noteMerge() error {
-	if e.regainsDeadline() {
-		e.note(Note, "it gets its former deadline, %s, at which its later writes expire too", Date(time.UnixMilli(e.deadline)))
+func (u *Undo) noteMerge(e *entry) error {
+	if e.regainsDeadline() && e.now.Exists() {
+		e.noteRisk(Removed, 1, "it gets its former deadline, %s, at which its later writes expire too", Date(time.UnixMilli(e.deadline)))
 	}
 	if e.shortensLife() {
-		e.note(Note, "%s, which PERSIST prevents", e.shorterLife())
+		e.noteRisk(Removed, 1, "%s, which PERSIST prevents", e.shorterLife())
 	}
+	st, err := e.standing()
+	if err != nil {
+		return err
+	}
+	u.noteLaterTrims(e, &st)
 	if e.lostType == kv.TypeStream {
 		return e.noteGroups()
 	}
 	if e.lostType != kv.TypeList {
 		return nil
 	}
-	if err := e.noteOvertaking(); err != nil {
-		return err
+	if w := st.laterDeletion(); w != nil && e.cleared {
+		e.note(Note, "it was deleted again in %v; if that was a mistake too, undo it first, or its elements will return ahead of these", w)
 	}
-	return e.noteLaterLoss()
+	return e.noteOvertaking()
 }
 
 // noteOvertaking notes a list whose lost elements were not the next ones for its consumers.
@@ -142,19 +205,4 @@ func (e *entry) noteOvertaking() error {
 			"--end names the other end, and several trims keep their order only in one undo", e.lost.side)
 	}
 	return err
-}
-
-// noteLaterLoss notes a list whose jobs would return in the wrong order, if a later deletion or trim was undone after this loss.
-func (e *entry) noteLaterLoss() error {
-	st, err := e.standing()
-	if err != nil {
-		return err
-	}
-	const advice = "if that was a mistake too, %s, or its elements will return ahead of these"
-	if w := st.laterDeletion(); w != nil && e.cleared {
-		e.note(Note, "it was deleted again in %v; "+advice, w, "undo it first")
-	} else if w := e.lost.laterTrim(&st); w != nil {
-		e.note(Note, "it was trimmed later, in %v; "+advice, w, "select both in one undo")
-	}
-	return nil
 }

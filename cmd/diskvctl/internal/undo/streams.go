@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
 	"diskv/internal/data/stream"
+	"diskv/kv"
 )
 
 // A consumer group has one position, and gets only the entries beyond it. A merge adds entries below that position, and
@@ -15,39 +17,169 @@ import (
 
 // noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
 func (e *entry) noteGroups() error {
-	present := new(stream.Content)
-	if e.now.Exists() {
-		item, err := e.now.Load()
-		if err != nil {
-			return err
-		}
-		present = item.Collection.Stream()
+	present, err := streamOf(e.now)
+	if err != nil {
+		return err
 	}
 	returning := e.lost.streamContent()
 	for i := range returning.Groups {
 		e.noteSkipped(&returning.Groups[i], present)
+		e.notePending(&returning.Groups[i], present)
 	}
 	entries := returning.Entries
 	for _, g := range present.Groups {
 		passed := countUpTo(entries, g.Last)
 		e.passed += passed
-		if passed > 0 {
-			e.note(Note, "consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
-				"XGROUP SETID makes it read them, and the later ones again", g.Name, passed, entries[0].ID, entries[passed-1].ID)
-		}
-		i := slices.IndexFunc(e.lost.renewed, func(former stream.GroupContent) bool { return bytes.Equal(former.Name, g.Name) })
-		if i < 0 {
+		e.noteMissed(&g)
+		former := findGroup(e.lost.renewed, g.Name)
+		if former == nil {
 			continue
 		}
-		former := &e.lost.renewed[i]
 		switch again := countUpTo(entries, former.Last) - passed; {
 		case again <= 0:
 		case len(g.Pending) == 0:
 			e.note(Note, "consumer group %.100q was created anew, and returns to its former position %v, with %d pending",
 				g.Name, former.Last, len(former.Pending))
 		default:
-			e.note(Note, "consumer group %.100q is behind its former position, and will get %d of the returning entries again; "+
+			e.noteOnGroup(RunAgain, again, "consumer group %.100q is behind its former position, and %d of the returning entries will run again; "+
 				"to skip them, set its position to %v with XGROUP SETID before the undo", g.Name, again, former.Last)
+		}
+	}
+	return nil
+}
+
+// streamOf returns the content of a stream, and an empty one for any other value.
+func streamOf(v kv.Value) (*stream.Content, error) {
+	if !v.Exists() || v.Type() != kv.TypeStream {
+		return new(stream.Content), nil
+	}
+	item, err := v.Load()
+	if err != nil {
+		return nil, err
+	}
+	return item.Collection.Stream(), nil
+}
+
+// findGroup returns the group with a name, or nil.
+func findGroup(groups []stream.GroupContent, name []byte) *stream.GroupContent {
+	if i := slices.IndexFunc(groups, func(g stream.GroupContent) bool { return bytes.Equal(g.Name, name) }); i >= 0 {
+		return &groups[i]
+	}
+	return nil
+}
+
+// noteOnGroup notes a risk of one consumer group. Each one needs its own remedy, so no summary joins them.
+func (e *entry) noteOnGroup(r Risk, count int, format string, args ...any) {
+	e.notes = append(e.notes, e.finding(Note, format, args...).risking(r, count).alone())
+}
+
+// position is where a consumer group was before a write has changed it. It is zero for a new group.
+type position struct {
+	moment
+	last stream.ID
+}
+
+// observePositions records the former positions of the consumer groups that a write has changed.
+func (l *lost) observePositions(at moment, d history.Difference) {
+	const lastWord = 3 // of: group NAME last-id ID
+	former := map[string]stream.ID{}
+	for words := range d.After.Elements {
+		if string(words[0]) == "group" {
+			former[string(words[1])] = stream.ID{}
+		}
+	}
+	for words := range d.Before.Elements {
+		if string(words[0]) == "group" {
+			former[string(words[1])], _ = stream.ParseID(words[lastWord], 0)
+		}
+	}
+	if l.positions == nil {
+		l.positions = map[string][]position{}
+	}
+	for name, last := range former {
+		l.positions[name] = append(l.positions[name], position{at, last})
+	}
+}
+
+// positionAt returns where a present consumer group was at a loss.
+func (l *lost) positionAt(s *loss, g *stream.GroupContent) stream.ID {
+	if former := findGroup(s.groups, g.Name); former != nil {
+		return former.Last
+	}
+	changes := l.positions[string(g.Name)]
+	i, _ := slices.BinarySearchFunc(changes, s.at.moment, func(p position, at moment) int { return p.compare(at) })
+	if i == len(changes) {
+		return g.Last
+	}
+	return changes[i].last
+}
+
+// noteMissed tells of the returning entries that a present group had not read at their loss, and has passed since.
+func (e *entry) noteMissed(g *stream.GroupContent) {
+	l := e.lost
+	slices.SortFunc(l.positions[string(g.Name)], func(a, b position) int { return a.compare(b.moment) })
+	var missed []stream.ID
+	rewind := g.Last
+	for i := range l.losses {
+		read := l.positionAt(&l.losses[i], g)
+		for _, words := range l.losses[i].returning {
+			id, _ := stream.ParseID(words[1], 0)
+			if !read.Less(id) || g.Last.Less(id) {
+				continue
+			}
+			missed = append(missed, id)
+			if read.Less(rewind) {
+				rewind = read
+			}
+		}
+	}
+	if len(missed) > 0 {
+		e.noteOnGroup(Missed, len(missed), "consumer group %.100q has passed %d of the returning entries, from %v to %v, and will not get them; "+
+			"XGROUP SETID with %v makes it read them, and the later ones again",
+			g.Name, len(missed), slices.MinFunc(missed, stream.ID.Compare), slices.MaxFunc(missed, stream.ID.Compare), rewind)
+	}
+}
+
+// pendingAgain is the text for entries whose acknowledgement may have come while they were absent, which leaves no trace.
+const pendingAgain = "consumer group %.100q gets %d of its entries back as pending or unread, so they will run again, also those that a consumer has finished since"
+
+// notePending tells of the pending entries that a merge returns with their group.
+func (e *entry) notePending(former *stream.GroupContent, present *stream.Content) {
+	g := findGroup(present.Groups, former.Name)
+	returns := g == nil || len(g.Pending) == 0 && g.Last.Less(former.Last)
+	if n := len(former.Pending); returns && n > 0 {
+		e.notes = append(e.notes, e.risk(RunAgain, n, pendingAgain, former.Name, n).alone())
+	}
+}
+
+// noteRedelivery tells of the entries that the restore of a stream gives to its groups a second time.
+func (u *Undo) noteRedelivery(e *entry) error {
+	if e.merges || e.copies || e.deletes() || e.before.Type() != kv.TypeStream {
+		return nil
+	}
+	former, err := streamOf(e.before)
+	if err != nil || len(former.Groups) == 0 {
+		return err
+	}
+	present, err := streamOf(e.now)
+	if err != nil {
+		return err
+	}
+	for _, g := range former.Groups {
+		again, stillPending := 0, map[stream.ID]bool{}
+		if now := findGroup(present.Groups, g.Name); now != nil {
+			again = max(countUpTo(former.Entries, now.Last)-countUpTo(former.Entries, g.Last), 0)
+			for _, p := range now.Pending {
+				stillPending[p.ID] = true
+			}
+		}
+		for _, p := range g.Pending {
+			if !stillPending[p.ID] {
+				again++
+			}
+		}
+		if again > 0 {
+			u.tally.find(e.risk(RunAgain, again, pendingAgain, g.Name, again).alone())
 		}
 	}
 	return nil
@@ -65,11 +197,11 @@ func countUpTo(entries []stream.Entry, position stream.ID) (n int) {
 // earlier losses, and present ones.
 func (e *entry) noteSkipped(former *stream.GroupContent, present *stream.Content) {
 	var position stream.ID
-	if i := slices.IndexFunc(present.Groups, func(g stream.GroupContent) bool { return bytes.Equal(g.Name, former.Name) }); i >= 0 {
-		if len(present.Groups[i].Pending) > 0 { // it stays where it is
+	if g := findGroup(present.Groups, former.Name); g != nil {
+		if len(g.Pending) > 0 { // it stays where it is
 			return
 		}
-		position = present.Groups[i].Last
+		position = g.Last
 	}
 	var ids []stream.ID
 	for _, words := range e.lost.elements[e.lost.olderFrom[string(former.Name)]:] {
@@ -83,7 +215,7 @@ func (e *entry) noteSkipped(former *stream.GroupContent, present *stream.Content
 	if len(ids) == 0 {
 		return
 	}
-	e.note(Note, "consumer group %.100q returns to a position beyond %s that the stream did not have then, from %v to %v, "+
+	e.noteOnGroup(Missed, len(ids), "consumer group %.100q returns to a position beyond %s that the stream did not have then, from %v to %v, "+
 		"and will not get them; XGROUP SETID makes it read them, and the later ones again",
 		former.Name, cli.Count(len(ids), "element"), slices.MinFunc(ids, stream.ID.Compare), slices.MaxFunc(ids, stream.ID.Compare))
 }

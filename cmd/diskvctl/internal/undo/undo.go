@@ -24,11 +24,13 @@
 //  11. A selection has only undos, or none. See undos.go.
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
 //  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
+//  14. A search for losses selects no work of a worker. See work.go.
 package undo
 
 import (
 	"context"
 	"fmt"
+	"iter"
 	"math"
 	"time"
 
@@ -46,11 +48,13 @@ type Options struct {
 	Overwrite bool          // take the former value in a conflict that the plan lists
 	Partial   bool          // also undo the keys that a conflict or a later write holds back, a part of a write, and the units that exceed a transaction
 	Merge     bool          // return the lost elements to a collection that is a conflict
+	Fields    bool          // return the replaced fields and scores to a hash or sorted set that is a conflict
 	End       string        // of a list, for Merge: Left, Right, or empty for the one that the log tells
 	Into      string        // a prefix for the names of the former values; empty: their own names
 	Force     bool          // let the group evict other keys, and merge despite a counter of job ids
 	Preview   Preview       // limits Overwrite and Force to what an earlier plan has seen
 	Timeout   time.Duration // of a request, and of a wait without progress
+	Command   []string      // the words with which each command in a finding or an offer begins
 	// OpenMember opens the log of a running member, for a group that the location lacks. It may be nil.
 	OpenMember func(ctx context.Context, addr string) (*history.Source, error)
 
@@ -77,7 +81,9 @@ type Undo struct {
 	review    review
 	queues    jobQueues
 
-	awaitsMerge bool // a further undo, such as one with Merge, would solve a conflict
+	offers offers
+
+	leavesLoss bool // a conflict is absent, or a further undo would solve it
 }
 
 // Select reads the log of a location up to the present, and finds the selected writes. It changes nothing.
@@ -93,6 +99,7 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	u.view, err = u.logs.selectWrites(ctx)
 	if err == nil {
 		u.queues, err = u.plan.findQueues()
+		u.plan.boundLifetimes()
 	}
 	if err == nil && o.Into != "" {
 		clear(u.queues.counters)
@@ -114,7 +121,12 @@ func (u *Undo) Writes() (count int, first []*Write) { return u.plan.writes.count
 func (u *Undo) Commands() map[string]int { return u.plan.writes.commands }
 
 // Exact returns a selection of exactly the selected writes, which later writes do not join.
-func (u *Undo) Exact() *history.Selection { return u.plan.writes.exact() }
+func (u *Undo) Exact() *history.Selection {
+	return u.plan.writes.exact(u.plan.lifetimes != nil || len(u.plan.work.fed) > 0) // these have learned from earlier writes
+}
+
+// Skipped returns the number of the writes of workers that the selection leaves out.
+func (u *Undo) Skipped() int { return u.plan.work.skipped }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
@@ -143,7 +155,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	for _, d := range u.plan.definitions.pending {
 		*d.counter(&planned)++
 	}
-	if err := u.checkCounters(u.Merge && !u.Force, u.Merge); err != nil {
+	if err := u.checkCounters(u.Merge && !u.Force && planned.Merged == 0, u.Merge); err != nil {
 		return planned, err
 	}
 	if err := u.writer.checkUnits(u.view, u.pending); err != nil {
@@ -161,7 +173,6 @@ func (u *Undo) noteSelection() error {
 	if u.Partial || u.Into != "" {
 		u.plan.noteCut()
 	}
-	u.plan.noteRemovedAgain()
 	for _, f := range u.plan.notes {
 		u.tally.find(f)
 	}
@@ -212,14 +223,15 @@ type Step struct {
 	Action string
 }
 
-// Steps returns the first keys that Apply would write.
-func (u *Undo) Steps(most int) (steps []Step) {
-	for _, e := range u.pending {
-		if len(steps) < most && !e.transient {
-			steps = append(steps, Step{DB: int(e.db), Key: []byte(e.key), Action: e.action()})
+// Steps yields the keys that Apply would write.
+func (u *Undo) Steps() iter.Seq[Step] {
+	return func(yield func(Step) bool) {
+		for _, e := range u.pending {
+			if !e.transient && !yield(Step{DB: int(e.db), Key: []byte(e.key), Action: e.action()}) {
+				return
+			}
 		}
 	}
-	return steps
 }
 
 func (e *entry) action() string {
@@ -228,6 +240,8 @@ func (e *entry) action() string {
 		return "delete"
 	case !e.merges:
 		return "restore"
+	case e.replaces > 0:
+		return "return " + cli.Count(len(e.lost.elements), "former field")
 	case e.lostType == kv.TypeList:
 		return fmt.Sprintf("merge %s at the %s end", cli.Count(len(e.lost.elements), "element"), e.lost.side)
 	}
@@ -290,13 +304,22 @@ func (u *Undo) restoreKeys(ctx context.Context) error {
 		if len(u.pending) < left {
 			advanced = time.Now()
 		} else if time.Since(advanced) > u.Timeout {
-			return fmt.Errorf("%s stays unsafe to write after %v (--timeout): the group removes keys or moves shards faster than %s shows it; "+
-				"repeat the undo at a quieter time, or with --into PREFIX", u.pending[0], u.Timeout, u.logs.source.Location)
+			return u.starvation(u.pending[0])
 		} else if err := pause(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// starvation returns the error for a key whose guard has failed for too long.
+func (u *Undo) starvation(e *entry) error {
+	cause := "the group removes keys or moves shards"
+	if e.replaces > 0 {
+		cause = "clients write it"
+	}
+	return fmt.Errorf("%s stays unsafe to write after %v (--timeout): %s faster than %s shows it; "+
+		"repeat the undo at a quieter time, or with --into PREFIX", e, u.Timeout, cause, u.logs.source.Location)
 }
 
 // reconsider reads on in the log, and decides anew on the pending keys. After an error, the last view still holds, and no key counts as written.

@@ -125,7 +125,7 @@ func (g *graph) requireCopies(run []*entry, d *derivations) error {
 }
 
 // mayDropValues reports whether the write of a key may remove something.
-func (e *entry) mayDropValues() bool { return e.isPending() && !e.merges && e.now.Exists() }
+func (e *entry) mayDropValues() bool { return e.isPending() && !e.onlyAdds() && e.now.Exists() }
 
 // requireFormerKeys lets a key lose a moved value only if each former key of that value gets it back.
 func (g *graph) requireFormerKeys(run []*entry) error {
@@ -227,7 +227,7 @@ func (s stranded) add(c history.Change) error {
 
 // heldBy reports whether the undo of a key would remove something that is stranded.
 func (s stranded) heldBy(e *entry) (bool, error) {
-	if len(s) == 0 || e.merges {
+	if len(s) == 0 || e.onlyAdds() {
 		return false, nil
 	}
 	hashes, err := contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))

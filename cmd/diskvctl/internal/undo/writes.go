@@ -168,10 +168,10 @@ func (s *selected) checkBareSlot() error {
 		s.crowdedSlot, strings.Join(list, ", "))
 }
 
-// exact returns the selection with both its ends at selected writes.
-func (s *selected) exact() *history.Selection {
+// exact returns the selection with its end at a selected write, and its start too, unless it must keep that.
+func (s *selected) exact(keepsStart bool) *history.Selection {
 	exact := *s.selection
-	if len(exact.Slots) > 1 {
+	if len(exact.Slots) > 1 || len(exact.Slots) == 1 && (s.count > 1 || keepsStart) {
 		return &exact
 	}
 	exact.Slots = nil
@@ -180,12 +180,16 @@ func (s *selected) exact() *history.Selection {
 	switch {
 	case s.severalGroups: // slots belong to a group
 		exact.Since, exact.Until = s.earliest, s.latest
-		return &exact
-	case s.count == 1:
+	case s.count == 1 && !keepsStart:
 		exact.Slots = []history.Position{s.last.origin}
 	default:
 		exact.First, exact.Last = s.first[0].origin, s.last.origin
 	}
-	exact.Group = uint64(s.last.Group)
+	if !s.severalGroups {
+		exact.Group = uint64(s.last.Group)
+	}
+	if keepsStart {
+		exact.First, exact.Since = s.selection.First, s.selection.Since
+	}
 	return &exact
 }

@@ -70,6 +70,11 @@ var records = []string{"dependencies", "waiting-children", "unsuccessful", "repe
 // IsRecord reports whether a key of a queue must return before the collections from which workers take jobs.
 func IsRecord(name string) bool { return slices.Contains(records, lastWord(name)) }
 
+// IsLock reports whether a key of a queue holds its workers up until it expires.
+func IsLock(name string) bool {
+	return slices.Contains([]string{"lock", "stalled-check", "limiter"}, lastWord(name))
+}
+
 func lastWord(name string) string { return name[strings.LastIndexByte(name, ':')+1:] }
 
 type queueName struct {

@@ -79,6 +79,16 @@ func (q *Queue) NoteOnReturn(k Key, copies bool) (*Note, error) {
 	return nil, nil
 }
 
+// NoteOnActiveJobsInCopy tells of the jobs that would run again in a copy of the queue, or returns nil if it has none.
+func (q *Queue) NoteOnActiveJobsInCopy(keys Keys) (*Note, error) {
+	k, _ := keys.Find(q.Counter.DB, q.Prefix()+"active")
+	if !k.was(kv.TypeList) {
+		return nil, nil
+	}
+	active, err := k.lastWords()
+	return &Note{Again: true, Jobs: len(active), Text: fmt.Sprintf("the queue %.100q had %s, which would run again in its copy", q.Name, cli.Count(len(active), "active job"))}, err
+}
+
 // NoteOnFlows returns what happens to the flows in a copy of the queue, or nil if it has none.
 func (q *Queue) NoteOnFlows() *Note {
 	if !q.hasFlows {

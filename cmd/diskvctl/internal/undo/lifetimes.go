@@ -1,0 +1,102 @@
+package undo
+
+import (
+	"slices"
+
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
+	"diskv/cmd/internal/history"
+	"diskv/kv"
+)
+
+// A wrong EXPIRE removes keys in the same minutes in which locks expire rightly. If they all returned without a deadline, no
+// lock would ever be free again. So the plan follows the deadlines from the start of its selection, and an expired key gets
+// the furthest one that it has had. If that has passed too, the key was meant to be gone, unless it once had none.
+
+// lifetime is what the log shows of the deadlines of a key. The zero value means that its past is unknown.
+type lifetime struct {
+	furthest int64 // Unix ms
+	bounded  bool  // it has had a deadline all along
+}
+
+// lifetimes has the keys whose present deadline a client has set since the start of the selection. It is nil unless that has expiries.
+type lifetimes map[groupKey]lifetime
+
+func newLifetimes(s *history.Selection) lifetimes {
+	if !slices.Contains(s.Kinds, history.KindExpiry) {
+		return nil
+	}
+	return lifetimes{}
+}
+
+// follow records the deadlines that a write has changed.
+func (ls lifetimes) follow(v *visit, s *history.Selection) {
+	if ls == nil {
+		return
+	}
+	for c := range v.OfKeys(s) {
+		key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
+		before, after := deadlineOf(c.Before), deadlineOf(c.After)
+		known, found := ls[key]
+		switch {
+		case after == 0:
+			delete(ls, key)
+		case before == 0:
+			ls[key] = lifetime{furthest: after, bounded: !c.Before.Exists()}
+		case before != after:
+			ls[key] = lifetime{furthest: max(known.furthest, before, after), bounded: known.bounded || !found}
+		}
+	}
+}
+
+// of returns the lifetime of a key that an expiry removes.
+func (ls lifetimes) of(v *visit, c *history.Change) lifetime {
+	if v.Cause != history.Expiry || c.After.Exists() {
+		return lifetime{}
+	}
+	return ls[groupKey{v.group, keyName{c.DB, string(c.Key)}}]
+}
+
+func deadlineOf(v kv.Value) int64 {
+	if !v.Exists() {
+		return 0
+	}
+	return v.Deadline()
+}
+
+// boundLifetimes decides which expired keys may return without a deadline: also those that the selection names, but no lock of a job queue.
+func (p *plan) boundLifetimes() {
+	for e := range p.each {
+		switch {
+		case !e.revived:
+		case e.queue != nil:
+			e.life.bounded = e.life.bounded || jobs.IsLock(e.key)
+		case p.namesKeys():
+			e.life.bounded = false
+		}
+	}
+}
+
+// outlivesDeadline reports whether the key returns even if its deadline has passed.
+func (e *entry) outlivesDeadline() bool { return e.revived && !e.life.bounded }
+
+// noteLostDeadlines tells of a key or of fields that return without their deadlines.
+func (u *Undo) noteLostDeadlines(e *entry) error {
+	if !e.revived || e.deletes() {
+		return nil
+	}
+	keepsOwn := e.merges && deadlineOf(e.now) != 0
+	if e.deadline == 0 && deadlineOf(e.before) != 0 && !keepsOwn {
+		u.tally.find(e.risk(LostDeadline, 1, "it returns without a deadline, because its former one has passed, and stays until you delete it; --key and --prefix select fewer keys"))
+	}
+	fields, err := fieldDeadlines(e.before)
+	passed := 0
+	for _, date := range fields {
+		if date <= e.decidedAt {
+			passed++
+		}
+	}
+	if passed > 0 {
+		u.tally.find(e.risk(LostDeadline, passed, "%d of its fields return without a deadline, because their former ones have passed", passed))
+	}
+	return err
+}

@@ -1,0 +1,89 @@
+package undo
+
+import (
+	"slices"
+
+	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
+	"diskv/internal/state/undomark"
+	"diskv/kv"
+)
+
+// A wrong MAXLEN trims with each XADD, but only its first trim is a mass deletion. The undo of that one would look complete. So
+// a merge counts the elements that writes outside its selection have trimmed since, and prints the command for them.
+
+// namedWrites is the most writes that such a command names by their slots. For more, it has a range.
+const namedWrites = 8
+
+// laterTrim is a trim outside the selection.
+type laterTrim struct {
+	moment
+	elements int
+}
+
+// observeTrim records a change outside the selection if it is a trim.
+func (l *lost) observeTrim(v *visit, at moment, c *history.Change) error {
+	if c.Deleted || c.Taken || v.mark.Kind != "" || !c.Before.Exists() || !c.Discarded && c.Before.Type() != kv.TypeStream {
+		return nil
+	}
+	edit, err := editOf(c)
+	if !c.Discarded && !edit.gained { // an XDEL, and no XADD with MAXLEN
+		return err
+	}
+	n := len(edit.removed)
+	if edit.vanished && slices.ContainsFunc(v.commands(), isTrim) {
+		var all []uint64
+		all, err = contentOnlyIn(c.Before, c.After, c.DB, c.Key)
+		n = len(all)
+	}
+	if n > 0 {
+		l.trims = append(l.trims, laterTrim{at, n})
+	}
+	return err
+}
+
+func isTrim(args [][]byte) bool { return hasName(args, "LTRIM") || hasName(args, "ZREMRANGE") }
+
+// openTrims returns the later trims whose elements no undo has returned.
+func (l *lost) openTrims(st *standing) []laterTrim {
+	merges := slices.DeleteFunc(slices.Clone(st.steps), func(s *step) bool { return !s.isMerge() })
+	return slices.DeleteFunc(slices.Clone(l.trims), func(t laterTrim) bool {
+		return !st.holds(t.moment) || slices.ContainsFunc(merges, func(s *step) bool { return s.undo.Lists(undomark.Merge, t.String()) })
+	})
+}
+
+// noteLaterTrims notes the elements that stay away, because a later write has trimmed them. A job queue trims its records by routine.
+func (u *Undo) noteLaterTrims(e *entry, st *standing) {
+	trims := e.lost.openTrims(st)
+	if len(trims) == 0 || e.queue != nil {
+		return
+	}
+	elements := 0
+	for _, t := range trims {
+		elements += t.elements
+	}
+	advice := "run this after the undo"
+	if e.lostType == kv.TypeList {
+		advice = "select both in one undo, or its elements will return ahead of these"
+	}
+	f := e.finding(Note, "it was trimmed later, by %s in %s from slot %v on; if that was a mistake too, %s: %s",
+		cli.Count(elements, "element"), cli.Count(len(trims), "write"), trims[0].Position, advice, u.commandForTrims(e, trims))
+	e.notes = append(e.notes, f.risking(TrimmedLater, elements))
+}
+
+// commandForTrims returns the command that merges the selected losses of a key together with its later trims.
+func (u *Undo) commandForTrims(e *entry, trims []laterTrim) string {
+	s := &history.Selection{Keys: []string{e.key}, DBs: []int{int(e.db)}, Group: uint64(e.first.Group)}
+	if len(e.lost.losses)+len(trims) > namedWrites {
+		s.First = e.first.Position
+		s.Last = trims[len(trims)-1].Position
+		return u.command(s, "--merge --partial")
+	}
+	for _, loss := range slices.Backward(e.lost.losses) {
+		s.Slots = append(s.Slots, loss.at.Position)
+	}
+	for _, t := range trims {
+		s.Slots = append(s.Slots, t.Position)
+	}
+	return u.command(s, "--merge --partial")
+}

@@ -1,0 +1,100 @@
+//go:build !e2e
+
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/cmd/diskvctl/internal/undo"
+	"diskv/cmd/internal/cli"
+	"diskv/tests/bubble"
+	"diskv/tests/seed"
+	"diskv/tests/size"
+)
+
+func TestFieldsKeepTheWritesThatFollowTheirPlan(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("HSET a email old", "HSET b email old", "HSET c email old", "HSET calm email old", "ZADD z 1 ann")
+		deploy := s.mistake("HSET a email null", "HSET b email null", "HSET c email null", "HSET calm email null", "ZADD z 0 ann")
+		s.send("HSET a visits 1", "HSET b visits 1", "HSET c visits 1", "ZADD z 5 bob")
+		got := undoAround(t.Context(), s.args(deploy, "--fields"), func() {
+			s.send("HSET a email new", "HINCRBY b visits 1", "DEL c", "HSET calm visits 1", "ZINCRBY z 3 ann")
+		})
+		require.Contains(t, got.stdout, "restored 0 keys, and returned 2 replaced fields; 3 conflicts left alone")
+		s.expect("new 1", "HMGET", "a", "email", "visits")
+		s.expect("old 2", "HMGET", "b", "email", "visits")
+		s.expect("0", "EXISTS", "c")
+		s.expect("old 1", "HMGET", "calm", "email", "visits")
+		s.expect("3", "ZSCORE", "z", "ann")
+		fails(t, cli.ExitUsage, "leave out --into and --overwrite", s.undo(deploy, "--fields", "--overwrite"))
+	})
+}
+
+func TestFieldsOfTwoMistakesReturnTheNewestFirst(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		fill := func(value string) {
+			s.expect("0", "EVAL", "for i = 1, 1500 do redis.call('HSET', 'h', i, ARGV[1]) end return 0", "0", value)
+		}
+		fill("old")
+		first := s.during(func() { fill("wrong") })
+		second := s.during(func() { fill("worse") })
+		s.send("HSET h visits 1")
+		s.undone(undo.Report{Conflicts: 1}, first, "--fields")
+		s.undone(undo.Report{Merged: 1, ReplacedFields: 1500}, second, "--fields")
+		s.undone(undo.Report{Merged: 1, ReplacedFields: 1500}, first, "--fields")
+		s.undone(undo.Report{Done: 1}, first, "--fields")
+		s.expect("old old 1", "HMGET", "h", "1", "1500", "visits")
+	})
+}
+
+// Each value is written once, so the test knows who has written what a field has.
+func TestFieldsRemoveOnlyTheValuesOfMistakesThatThePlanHasCounted(t *testing.T) {
+	t.Parallel()
+	for n := range seed.Range(t, size.Pick[uint64](3, 30)) {
+		bubble.Test(t, func(t *testing.T) {
+			s, random := newScene(t), rand.New(rand.NewPCG(n, 0))
+			culprit := dialPlain(t, s.Addrs[0])
+			culprit.send("CLIENT SETNAME culprit")
+			const keys = 12
+			for k := range keys {
+				s.send(fmt.Sprintf("HSET k%d 0 old 1 old 2 old", k))
+			}
+			for i := range 80 {
+				c, who := s.plainConn, "app"
+				if random.IntN(2) == 0 {
+					c, who = culprit, "wrong"
+				}
+				field := func() string { return fmt.Sprint("k", random.IntN(keys), " ", random.IntN(4)) }
+				set := func() string { return fmt.Sprint("HSET ", field(), " ", who, i) }
+				c.send([][]string{{set()}, {set()}, {set()}, {"HDEL " + field()}, {"MULTI", set(), set(), "EXEC"}}[random.IntN(5)]...)
+			}
+			for k := range keys { // each key is a conflict, so none is restored whole
+				s.send(fmt.Sprintf("HSET k%d visits 1", k))
+			}
+			for _, partial := range []string{"--partial=false", "--partial", "--partial"} {
+				before := s.state(1)
+				got := parse[undone](t, s.undo([]string{"--since", "1", "--client", "culprit"}, "--fields", partial, "--yes", "--json"))
+				var replaced int64
+				for key, after := range s.state(1) {
+					for name, was := range before[key].Fields {
+						if now := after.Fields[name].Content; now != was.Content {
+							require.True(t, strings.HasPrefix(was.Content, "wrong") && now != "", "seed %d: %s %s was %s, and is %s", n, key, name, was.Content, now)
+							replaced++
+						}
+					}
+				}
+				require.Equal(t, got.ReplacedFields, replaced, "seed %d", n)
+			}
+			require.Zero(t, parse[undone](t, s.undo([]string{"--since", "1", "--client", "culprit"}, "--fields", "--partial", "--json")).Merged, "seed %d", n)
+		})
+	}
+}

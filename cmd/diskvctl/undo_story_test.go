@@ -1,0 +1,166 @@
+//go:build !e2e
+
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/tests/bubble"
+)
+
+// Each rule of undo has a story in testdata/undo. These lines are its input, and -rewrite writes the others:
+//
+//	app> SET k v            a write of the application; ops> is the client that makes mistakes
+//	app> DEL a; DEL b       a transaction, or with "script" before it a script
+//	app> 1..9 SET k# v      a loop, in which # is the number
+//	? GET k                 a read; TTL has minutes
+//	$ begin                 the selection of each undo begins here
+//	$ undo --merge          also: sleep 2s, announced for the undos that status prints, and follow for the last printed command
+
+// teller plays a story.
+type teller struct {
+	*scene
+	clients map[string]plainConn
+	since   string
+	printed string // the last command in an output
+}
+
+var (
+	loopSyntax     = regexp.MustCompile(`^(\d+)\.\.(\d+) (.*)`)
+	printedCommand = regexp.MustCompile(`diskvctl (undo|--addr) .*`)
+	// unsteady has what differs from run to run, and its replacement.
+	unsteady = []struct {
+		*regexp.Regexp
+		with string
+	}{
+		{regexp.MustCompile(`(--addr|--from) \S+ `), ""},
+		{regexp.MustCompile(`default \S+ \((app|ops)\)`), "$1"},
+		{regexp.MustCompile(`--client \S*/\S+`), "--client HOST/NAME"},
+		{regexp.MustCompile(`\d{4}-\d\d-\d\dT\S+Z`), "TIME"},
+		{regexp.MustCompile(`\b\d+\.\d+\b`), "SLOT"},
+		{regexp.MustCompile(`(--since|--until|--slot|--previewed) \d+`), "$1 SLOT"},
+		{regexp.MustCompile(`PEXPIREAT with \d+`), "PEXPIREAT with MS"},
+	}
+)
+
+func (s *teller) write(c plainConn, text string) {
+	if loop := loopSyntax.FindStringSubmatch(text); loop != nil {
+		first, _ := strconv.Atoi(loop[1])
+		last, _ := strconv.Atoi(loop[2])
+		for n := first; n <= last; n++ {
+			s.write(c, strings.ReplaceAll(loop[3], "#", fmt.Sprint(n)))
+		}
+		return
+	}
+	text, scripted := strings.CutPrefix(text, "script ")
+	commands := strings.Split(text, "; ")
+	switch {
+	case scripted:
+		calls := "redis.call('" + strings.NewReplacer("; ", "');redis.call('", " ", "','").Replace(text) + "')"
+		c.send("EVAL " + calls + " 0")
+	case len(commands) > 1:
+		c.send("MULTI")
+		c.send(commands...)
+		c.send("EXEC")
+	default:
+		c.send(text)
+	}
+}
+
+func (s *teller) read(words []string) string {
+	reply := s.do(words...)
+	if seconds, _ := strconv.Atoi(reply); words[0] == "TTL" && seconds > 0 {
+		return fmt.Sprintln((seconds+30)/60, "minutes")
+	}
+	return cmp.Or(reply, "(nil)") + "\n"
+}
+
+func (s *teller) show(text string) string {
+	if all := printedCommand.FindAllString(text, -1); len(all) > 0 {
+		s.printed = all[len(all)-1]
+	}
+	for _, u := range unsteady {
+		text = u.ReplaceAllString(text, u.with)
+	}
+	return text
+}
+
+func (s *teller) run(words []string) string {
+	var got outcome
+	switch words[0] {
+	case "begin":
+		s.since = s.during(func() {})[1]
+		return ""
+	case "sleep":
+		pause, err := time.ParseDuration(words[1])
+		require.NoError(s.t, err)
+		time.Sleep(pause)
+		return ""
+	case "announced":
+		time.Sleep(2 * time.Second) // INFO follows the store
+		commands := printedCommand.FindAllString(at(s.t, s.Addrs[0])("status").stdout, -1)
+		return s.show(cmp.Or(strings.Join(commands, "\n"), "nothing")) + "\n"
+	case "follow":
+		got = ctl(s.t, append(announcedWords(s.printed)[1:], words[1:]...)...)
+	default:
+		got = s.undo([]string{"--since", s.since}, words[1:]...)
+	}
+	return s.show(strings.ReplaceAll(got.stdout+got.stderr, "in "+s.from, "in DIR")) + fmt.Sprintln("exit", got.status)
+}
+
+// play returns the story with the present outputs.
+func (s *teller) play(story string) string {
+	var told strings.Builder
+	for line := range strings.Lines(story) {
+		who, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		switch who {
+		case "", "#":
+			told.WriteString(line)
+		case "app>", "ops>":
+			told.WriteString(line)
+			s.write(s.clients[who], rest)
+		case "?":
+			told.WriteString(line + s.read(strings.Fields(rest)))
+		case "$":
+			told.WriteString(line + s.run(strings.Fields(rest)))
+		}
+	}
+	return told.String()
+}
+
+func TestUndoStories(t *testing.T) {
+	t.Parallel()
+	files, err := filepath.Glob("testdata/undo/*.txt")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			t.Parallel()
+			story, err := os.ReadFile(file)
+			require.NoError(t, err)
+			bubble.Test(t, func(t *testing.T) {
+				s := &teller{scene: newScene(t), clients: map[string]plainConn{}}
+				for _, name := range []string{"app", "ops"} {
+					s.clients[name+">"] = dialPlain(t, s.Addrs[0])
+					s.clients[name+">"].send("CLIENT SETNAME " + name)
+				}
+				told := s.play(string(story))
+				if *rewrite {
+					require.NoError(t, os.WriteFile(file, []byte(told), 0o600))
+					return
+				}
+				require.Equal(t, string(story), told)
+			})
+		})
+	}
+}
