@@ -228,7 +228,7 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	r.printFindings(planLines)
 	written := cli.Count(int(r.out.Restored+r.out.Merged+r.out.Deleted), "key")
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("interrupted after about %d of %s; those stay written, and none returns twice: to continue, run %s",
+		return fmt.Errorf("interrupted: at least %d of %s are written, and the others still wait; nothing is lost, and no key returns twice: to continue, run %s",
 			r.out.Restored+r.out.Merged+r.out.Deleted, planned, r.out.Command)
 	}
 	if errors.Is(err, undo.ErrMixesJobs) {

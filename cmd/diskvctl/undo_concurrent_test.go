@@ -6,6 +6,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -35,6 +36,37 @@ func (c tappedConn) Write(request []byte) (int, error) {
 	return c.Conn.Write(request)
 }
 
+// planTapped plans an undo whose client shows each request to a function.
+func (s *scene) planTapped(selection []string, o undo.Options, tap func(request []byte)) *undo.Undo {
+	t := s.t
+	t.Helper()
+	options := client.Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+		network := "tcp"
+		if strings.HasPrefix(addr, "unix:") {
+			network = "unix"
+		}
+		c, err := sockets.DialContext(ctx, network, strings.TrimPrefix(addr, "unix:"))
+		return tappedConn{c, tap}, err
+	}}
+	c, err := options.Open(t.Context(), s.Addrs...)
+	require.NoError(t, err)
+	t.Cleanup(func() { c.Close() })
+	source, err := history.Open(t.Context(), s.from, history.Access{Applied: undo.AppliedSlots(c)})
+	require.NoError(t, err)
+	first, _ := history.ParsePosition(selection[1])
+	last, _ := history.ParsePosition(selection[3])
+	o.Selection = cmp.Or(o.Selection, new(history.Selection))
+	o.Selection.First, o.Selection.Last = first, last
+	o.Timeout = patience
+	o.Progress = func(_, _ int64) {}
+	o.Found = func(undo.Finding) {}
+	u, err := undo.Select(t.Context(), c, source, o)
+	require.NoError(t, err)
+	_, err = u.Plan(t.Context())
+	require.NoError(t, err)
+	return u
+}
+
 // mergeAround runs an undo with --merge, and calls f before its nth request with some text.
 func (s *scene) mergeAround(selection []string, text string, nth int64, f func()) undo.Report {
 	t := s.t
@@ -48,28 +80,7 @@ func (s *scene) mergeAround(selection []string, text string, nth int64, f func()
 			<-resumed
 		}
 	}
-	options := client.Options{Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-		network := "tcp"
-		if strings.HasPrefix(addr, "unix:") {
-			network = "unix"
-		}
-		c, err := sockets.DialContext(ctx, network, strings.TrimPrefix(addr, "unix:"))
-		return tappedConn{c, tap}, err
-	}}
-	c, err := options.Open(t.Context(), s.Addrs...)
-	require.NoError(t, err)
-	defer c.Close()
-	source, err := history.Open(t.Context(), s.from, history.Access{Applied: undo.AppliedSlots(c)})
-	require.NoError(t, err)
-	first, _ := history.ParsePosition(selection[1])
-	last, _ := history.ParsePosition(selection[3])
-	u, err := undo.Select(t.Context(), c, source, undo.Options{
-		Selection: &history.Selection{First: first, Last: last}, Merge: true, End: undo.Left, Timeout: patience,
-		Progress: func(_, _ int64) {}, Found: func(undo.Finding) {},
-	})
-	require.NoError(t, err)
-	_, err = u.Plan(t.Context())
-	require.NoError(t, err)
+	u := s.planTapped(selection, undo.Options{Merge: true, End: undo.Left}, tap)
 	armed.Store(true)
 	var report undo.Report
 	applied := make(chan error, 1)

@@ -3,15 +3,18 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
 	"diskv/tests/bubble"
 	"diskv/tests/seed"
 	"diskv/tests/size"
@@ -34,6 +37,59 @@ func TestFieldsKeepTheWritesThatFollowTheirPlan(t *testing.T) {
 		s.expect("old 1", "HMGET", "calm", "email", "visits")
 		s.expect("3", "ZSCORE", "z", "ann")
 		fails(t, cli.ExitUsage, "leave out --into and --overwrite", s.undo(deploy, "--fields", "--overwrite"))
+	})
+}
+
+func TestFieldsReturnToAKeyThatNeverRests(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		last, want string // the write just before the script, and the result
+		report     undo.Report
+	}{
+		{"PING", "on", undo.Report{Merged: 1, ReplacedFields: 1}},
+		{"HSET config mode new", "new", undo.Report{Conflicts: 1}},
+		{"HSET config mode off", "on", undo.Report{Merged: 1, ReplacedFields: 1, Unplanned: 1}},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newScene(t)
+			s.send("HSET config mode on")
+			deploy := s.mistake("HSET config mode off")
+			s.send("HSET config hits 0")
+			hits := 0
+			u := s.planTapped(deploy, undo.Options{Fields: true}, func(request []byte) {
+				if bytes.Contains(request, []byte("DISKV.EXEC")) {
+					hits++
+					s.send("HINCRBY config hits 1")
+				}
+				if bytes.Contains(request, []byte("redis.call")) {
+					s.send(c.last)
+				}
+			})
+			report, err := u.Apply(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, c.report, report, c.last)
+			s.expect(fmt.Sprint(c.want, " ", hits), "HMGET", "config", "mode", "hits")
+		})
+	}
+}
+
+func TestScoresReturnToASortedSetThatNeverRestsInACluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newShardedScene(t)
+		s.send("ZADD {b}board 1 ann 2 bob 3 eve 4 joe")
+		time.Sleep(5 * time.Second)
+		deploy := s.mistake("ZADD {b}board 0.1 ann 1e30 bob -inf eve", "ZREM {b}board joe")
+		s.send("ZADD {b}board 5 hits")
+		u := s.planTapped(deploy, undo.Options{Fields: true, Selection: &history.Selection{Group: 2}}, func(request []byte) {
+			if bytes.Contains(request, []byte("DISKV.EXEC")) {
+				s.send("ZINCRBY {b}board 1 hits")
+			}
+		})
+		report, err := u.Apply(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, undo.Report{Merged: 1, Elements: 1, ReplacedFields: 3}, report)
+		s.expect("ann 1 bob 2 eve 3 joe 4", "ZRANGE", "{b}board", "0", "3", "WITHSCORES")
 	})
 }
 

@@ -436,7 +436,7 @@ func TestUndoContinuesAfterAnInterrupt(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
 		got := undoAround(ctx, s.args(selection), interrupt)
-		fails(t, cli.ExitFailure, "interrupted after about 0 of 4000 keys; those stay written, and none returns twice: to continue, run diskvctl undo", got)
+		fails(t, cli.ExitFailure, "interrupted: at least 0 of 4000 keys are written, and the others still wait; nothing is lost, and no key returns twice: to continue, run diskvctl undo", got)
 		require.Contains(t, undoAround(ctx, s.args(selection), nil).stderr, "interrupted before the first write, so nothing has changed")
 
 		source, err := history.Open(t.Context(), s.from, history.Access{})

@@ -20,6 +20,7 @@ import (
 //  1. A field gets its value from before the last selected writes of its name, and only if no other write of that name follows.
 //  2. A field that the selected writes have added stays.
 //  3. The fields of a key return in one transaction, which watches the key. In the log, that is a merge.
+//     If the key never rests, a script compares the fields instead, and the log shows afterwards whether a client has written one.
 //  4. Without Partial, no write is taken back on only some of its fields.
 
 // fieldWrite is the change of one field.
@@ -36,7 +37,8 @@ type fieldWrite struct {
 type fieldLog struct {
 	kind    kv.Type
 	writes  []fieldWrite
-	redated []moment // the selected writes that have changed the deadline of the key
+	redated []moment           // the selected writes that have changed the deadline of the key
+	present map[string]element // the changed fields at the last ruling, by name
 }
 
 func hasFields(v kv.Value) bool {
@@ -109,10 +111,11 @@ func isScore(word []byte) bool { return strings.ContainsAny(string(word), "01234
 
 // fieldPlan is what Fields does with a key.
 type fieldPlan struct {
-	replaced, removed []element // the former fields that return
-	leftOut           int       // fields that a client has written since
-	keeps             bool      // an added field or a new deadline stays
-	wasUndone         bool      // an undo has returned a replaced field
+	replaced, removed []element          // the former fields that return
+	present           map[string]element // what they replace, by name
+	leftOut           int                // fields that a client has written since
+	keeps             bool               // an added field or a new deadline stays
+	wasUndone         bool               // an undo has returned a replaced field
 
 	returning, staying map[moment]bool // the selected writes with a change of either kind
 }
@@ -139,14 +142,14 @@ func (e *entry) planFields() (*fieldPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	present := map[string]element{}
+	p.present = map[string]element{}
 	for words := range d.Before.Elements {
 		if name := nameOf(l.kind, words); stacks[name] != nil {
-			present[name] = words
+			p.present[name] = words
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(stacks)) {
-		p.addField(e, stacks[name], present[name])
+		p.addField(e, stacks[name], p.present[name])
 	}
 	for _, at := range l.redated {
 		if st.holds(at) {
@@ -264,6 +267,7 @@ func (u *Undo) replaceFields(e *entry, p *fieldPlan) {
 	for _, at := range slices.SortedFunc(maps.Keys(p.returning), moment.compare)[:min(len(p.returning), mostWrites-1)] {
 		l.writes = append(l.writes, at.String())
 	}
+	e.fields.present = p.present
 	e.lostType = e.fields.kind
 	e.merges = true
 	e.replaces = len(p.replaced)
@@ -283,6 +287,9 @@ func (u *Undo) replaceFields(e *entry, p *fieldPlan) {
 
 // replaceCommands returns the commands that give fields their former values, whatever they have now.
 func replaceCommands(e *entry, elements []element) (commands [][][]byte) {
+	if e.compares {
+		return [][][]byte{compareCommand(e, elements)}
+	}
 	name := "ZADD"
 	if e.lostType == kv.TypeHash {
 		name = "HSET"
@@ -299,4 +306,74 @@ func replaceCommands(e *entry, elements []element) (commands [][][]byte) {
 		commands = append(commands, append(resp.Words("? ?", name, e.key), slices.Concat(some...)...))
 	}
 	return commands
+}
+
+// watchedFieldRounds is the number of rounds in which clients may fail the guard, before compareAndSet takes its place. Each may wait seconds for an archive.
+const watchedFieldRounds = 3
+
+// compareAndSet takes the type, and for each field its name, its expected value after "=" or nothing, and its former value.
+const compareAndSet = `local hash = ARGV[1] == 'hash'
+if redis.call('TYPE', KEYS[1]).ok ~= ARGV[1] then return 0 end
+for i = 2, #ARGV, 3 do
+  local now = redis.call(hash and 'HGET' or 'ZSCORE', KEYS[1], ARGV[i])
+  if (now and '=' .. now or '') ~= ARGV[i + 1] then return 0 end
+end
+for i = 2, #ARGV, 3 do
+  if hash then redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 2]) else redis.call('ZADD', KEYS[1], ARGV[i + 2], ARGV[i]) end
+end
+return 1`
+
+// mayCompare reports whether compareAndSet can write the fields of a key.
+func (e *entry) mayCompare() bool {
+	if e.replaces == 0 || e.unit != nil || e.regainsDeadline() || len(e.lost.elements) > mergedElements {
+		return false
+	}
+	return !slices.ContainsFunc(e.lost.elements, func(field element) bool { return fieldDate(field) != 0 })
+}
+
+// compareCommand returns the command that writes some fields only if they all have the values that the plan has seen.
+func compareCommand(e *entry, elements []element) [][]byte {
+	name, value := 0, 1
+	if e.lostType == kv.TypeZSet {
+		name, value = 1, 0
+	}
+	args := resp.Words("EVAL ? 1 ? ?", compareAndSet, e.key, e.lostType.String())
+	for _, field := range elements {
+		expected := []byte{}
+		if present := e.fields.present[nameOf(e.lostType, field)]; present != nil {
+			expected = append([]byte("="), present[value]...)
+		}
+		args = append(args, field[name], expected, field[value])
+	}
+	return args
+}
+
+// reviewFields reports the returned fields that a client has written between the last reading of the log and their return.
+// Such a write has left the value as it was, so neither a guard nor a comparison has noticed it.
+func (u *Undo) reviewFields(e *entry) {
+	if e.lost == nil || e.fields == nil { // the log was read anew
+		return
+	}
+	missed := map[string]bool{}
+	for _, field := range e.lost.elements {
+		missed[nameOf(e.lostType, field)] = false
+	}
+	n := 0
+	for _, w := range e.fields.writes {
+		written, open := missed[w.name]
+		switch {
+		case !open || !e.readUpTo.before(w.moment):
+		case !w.byUndo:
+			missed[w.name] = true
+		case written:
+			n++
+			delete(missed, w.name)
+		default:
+			delete(missed, w.name)
+		}
+	}
+	if n > 0 {
+		u.tally.find(e.finding(Unplanned, "a client has written %s with the same value during the undo, which has replaced that: "+
+			"diskvlog history shows that write, so that you can repeat it", cli.Count(n, "field")))
+	}
 }

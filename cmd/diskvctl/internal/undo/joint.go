@@ -23,7 +23,7 @@ const watchedRounds = 8
 // watchesMerge reports whether the guard of a batch also watches a key that merges. If a client wrote a lost element first,
 // the other keys of the unit would return without it. A key that never rests merges in the end, and that case is unplanned.
 func (w *writer) watchesMerge(b *batch, e *entry) bool {
-	if e.replaces > 0 {
+	if e.replaces > 0 && !e.compares {
 		return true
 	}
 	if e.merges && e.restsSinceSelection() { // another undo could restore it without a receipt

@@ -18,6 +18,9 @@ type lifetime struct {
 	bounded  bool  // it has had a deadline all along
 }
 
+// hadNone reports whether the key is known to have been without a deadline.
+func (l lifetime) hadNone() bool { return l.furthest != 0 && !l.bounded }
+
 // lifetimes has the keys whose present deadline a client has set since the start of the selection. It is nil unless that has expiries.
 type lifetimes map[groupKey]lifetime
 

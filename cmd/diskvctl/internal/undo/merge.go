@@ -131,7 +131,7 @@ func (d *drafts) merge(ctx context.Context, e *entry, guard client.Since) (execu
 	for commands, more := range additions(e) {
 		m.more = more
 		replies, err := m.send(ctx, commands...)
-		if replies == nil {
+		if replies == nil || e.compares && replies[receiptCommands].Int == 0 {
 			return false, err
 		}
 		e.countTaken(commands, replies)

@@ -294,7 +294,8 @@ func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
 	again := e != nil && !e.after.Exists() && !c.After.Exists() && (e.revived && !v.byClient() || p.seeksOnlyFlushes() && !isMergeable(e.before))
 	mergesBoth := again && p.merging && e.lost != nil && e.lostType == c.Before.Type()
-	if again && !mergesBoth {
+	hidesLoss := again && e.life.hadNone() && p.lifetimes.of(v, c).bounded // a rightful expiry of a new key
+	if again && !mergesBoth && !hidesLoss {
 		e.removedAgain = true
 		if at.before(e.first.moment) {
 			return

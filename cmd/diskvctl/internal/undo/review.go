@@ -28,7 +28,7 @@ func (r *review) collect(entries []*entry) {
 // needsReview reports whether the write of a key may have met a client's write that its guard has missed.
 func (e *entry) needsReview() bool {
 	if e.replaces > 0 {
-		return hasMembers(e.now)
+		return e.compares || hasMembers(e.now)
 	}
 	if e.merges {
 		return e.mergesByName() || e.regainsDeadline() || e.unit != nil
@@ -46,7 +46,9 @@ func (e *entry) onlyAdds() bool { return e.merges && e.replaces == 0 }
 func (u *Undo) finishReview() error {
 	for _, e := range u.review.waiting {
 		delete(u.plan.keys[e.db], e.key)
-		if !e.onlyAdds() {
+		if e.replaces > 0 {
+			u.reviewFields(e)
+		} else if !e.merges {
 			u.reviewRestore(e)
 		} else if err := u.reviewMerge(e); err != nil {
 			return e.unreadable(err)

@@ -37,6 +37,7 @@ type ruling struct {
 	replaces int // fields that its merge gives their former values; see fields.go
 
 	merges     bool
+	compares   bool // a script checks those fields, in place of a guard
 	keepsGains bool // its merge leaves what the selected writes have added
 	overwrites bool // its restore discards later writes
 	absent     bool // it must end up absent, and is absent
@@ -229,6 +230,9 @@ func (e *entry) changesSince(st *standing) changesSince {
 
 // setDeadline sets the deadline that the key gets at a time in Unix ms, and whether that has passed.
 func (e *entry) setDeadline(now int64, changedSince bool) {
+	if e.revived { // the log may show an expiry after that time
+		now = max(now, e.first.Time.UnixMilli())
+	}
 	e.decidedAt = now
 	e.deadline = max(e.before.Deadline(), e.life.furthest)
 	passed := e.deadline != 0 && e.deadline <= now

@@ -123,7 +123,7 @@ func (p *plan) observeTaken(v *visit, e *entry, c *history.Change) error {
 		return nil
 	}
 	taken, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
-	if c.Taken || len(taken) < manyJobs {
+	if len(taken) < manyJobs || c.Taken && !slices.ContainsFunc(v.commands(), isScript) { // a script may empty a queue with pops
 		e.popped = append(e.popped, taken...)
 	}
 	return err

@@ -394,6 +394,7 @@ func (w *writer) writeSolo(ctx context.Context, b *batch) error {
 	if e.merges {
 		write = w.drafts.merge
 	}
+	e.compares = w.rounds > watchedFieldRounds && e.mayCompare()
 	defer w.record(b)
 	guard, ok := w.guard(b)
 	if !ok {

@@ -58,6 +58,7 @@ type family struct {
 	keys    int
 	count   int // of what is at risk
 	example undo.Finding
+	isRest  bool // it has the keys of the families that have no line
 }
 
 func (f *family) add(other *family) {
@@ -117,7 +118,7 @@ func (all *families) list(most int) []*family {
 	if len(list) <= most {
 		return list
 	}
-	rest := &family{name: "*", example: list[most-1].example}
+	rest := &family{name: "*", isRest: most > 1, example: list[most-1].example}
 	for _, f := range list[most-1:] {
 		rest.add(f)
 	}

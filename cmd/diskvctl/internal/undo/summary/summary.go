@@ -206,7 +206,9 @@ func (f *family) String() string {
 		return describe(f.example)
 	}
 	text := cli.Count(f.keys, "key")
-	if f.name != "*" {
+	if f.isRest {
+		text = cli.Count(f.keys, "other key")
+	} else if f.name != "*" {
 		text += " " + f.name
 	}
 	if f.count > f.keys {
