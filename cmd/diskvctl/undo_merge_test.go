@@ -464,6 +464,9 @@ func TestUndoRemovesNoJobOfBusyQueues(t *testing.T) {
 	}
 }
 
+// byDefault names the author of a mistake, so that a merge also selects what looks like the work of a worker.
+var byDefault = []string{"--by", "default"}
+
 func TestMergeTakesNoHalfOfAWriteToOneKey(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ before, mistake, since string }{

@@ -86,9 +86,6 @@ func (c plainConn) mistake(lines ...string) []string {
 	return c.during(func() { c.send(lines...) })
 }
 
-// byDefault names the author of a mistake, so that a merge also selects what looks like the work of a worker.
-var byDefault = []string{"--by", "default"}
-
 // fill writes strings with a prefix and a number.
 func (c plainConn) fill(prefix string, keys int, value string) {
 	c.t.Helper()

@@ -28,6 +28,12 @@ func (u *Undo) decide(entries []*entry) ([]*entry, error) {
 		return nil, err
 	}
 	held := g.holdBack(entries)
+	for run := range runs(entries) {
+		u.limitAdvice(run)
+	}
+	for _, s := range u.plan.sweeps {
+		u.limitAdvice(s)
+	}
 	for _, e := range entries {
 		if !u.Partial && g.unitStays(e.unit) {
 			e.spare()

@@ -316,7 +316,9 @@ const compareAndSet = `local hash = ARGV[1] == 'hash'
 if redis.call('TYPE', KEYS[1]).ok ~= ARGV[1] then return 0 end
 for i = 2, #ARGV, 3 do
   local now = redis.call(hash and 'HGET' or 'ZSCORE', KEYS[1], ARGV[i])
-  if (now and '=' .. now or '') ~= ARGV[i + 1] then return 0 end
+  local score = not hash and now and tonumber(now)
+  local same = (now and '=' .. now or '') == ARGV[i + 1] or score and score == tonumber(string.sub(ARGV[i + 1], 2))
+  if not same then return 0 end
 end
 for i = 2, #ARGV, 3 do
   if hash then redis.call('HSET', KEYS[1], ARGV[i], ARGV[i + 2]) else redis.call('ZADD', KEYS[1], ARGV[i + 2], ARGV[i]) end

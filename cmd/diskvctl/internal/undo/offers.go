@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/needs"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 )
@@ -30,6 +31,21 @@ func (o *offers) count(e *entry) {
 		o.fields++
 	} else if e.offersMerge {
 		o.merges++
+	}
+}
+
+// limitAdvice corrects the advice for those of some keys whose merge another one would hold back.
+func (u *Undo) limitAdvice(keys []*entry) {
+	stays := func(e *entry) bool {
+		return e.outcome == conflicts && !e.offersMerge && !e.offersFields && e.heldBy == needs.Member
+	}
+	if u.Partial || !slices.ContainsFunc(keys, stays) {
+		return
+	}
+	for _, e := range keys {
+		if e.offersMerge && (e.unit != nil || isQueueType(e.lostType)) {
+			e.why = say("another key of its write stays, so only --merge --partial returns its lost elements")
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ func (u *Undo) noteEarlierValues(e *entry) {
 	if isMergeable(e.before) && !u.Merge && !e.copies {
 		advice = "--merge returns the elements of each removal, and " + advice
 	}
-	u.tally.find(e.finding(Note, "the selection removes it more than once, and only the last value returns: "+advice).risking(Omitted, 1))
+	u.tally.find(e.finding(Note, "the selection removes it more than once, and only the last value returns: %s", advice).risking(Omitted, 1))
 }
 
 // returningContent returns hashes of the elements that a pending key gets back.

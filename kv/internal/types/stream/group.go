@@ -160,7 +160,7 @@ func (g *consumerGroup) seenLately(name []byte) bool {
 }
 
 // noteWork tells a history that a consumer has changed the stream.
-func (g *consumerGroup) noteWork() { g.C.Note(g.streamDraft.Key, keyspace.Taken) }
+func (g *consumerGroup) noteWork() { g.C.Note(g.Key, keyspace.Taken) }
 
 // saveActivity creates or refreshes a consumer, and saves the stream. delivered means that
 // entries have become pending. Consumers go on above the memory limit, so that they can drain a
