@@ -1,6 +1,7 @@
 package summary
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
@@ -24,33 +25,37 @@ const (
 const (
 	maxFamilies = 32
 	nameBytes   = 100 // of a key that decide its family
-	digits      = "0123456789"
 )
 
-// familyOf returns the family of a key at a level.
-func familyOf(key []byte, level int) string {
-	name := string(key[:min(len(key), nameBytes)])
-	words := strings.Split(name, ":")
+// appendFamily appends the family of a key at a level.
+func appendFamily(dst, key []byte, level int) []byte {
+	name := key[:min(len(key), nameBytes)]
 	switch {
-	case level == asOne || level == byPrefix && len(words) == 1:
-		return "*"
+	case level == asOne:
+		return append(dst, '*')
 	case level == byPrefix:
-		return words[0] + ":*"
-	case level == byIDs && !strings.ContainsAny(name, digits):
-		words[len(words)-1] = "<id>"
+		return append(append(dst, name[:bytes.IndexByte(name, ':')+1]...), '*')
+	case level == byIDs && !hasDigit(name):
+		return append(append(dst, name[:bytes.LastIndexByte(name, ':')+1]...), "<id>"...)
 	}
-	for i, word := range words {
-		stem := strings.TrimRight(word, digits)
+	for word := range bytes.SplitSeq(name, []byte{':'}) {
+		stem := bytes.TrimRightFunc(word, isDigit)
 		switch {
-		case !strings.ContainsAny(word, digits):
-		case stem == "" || level == byNumbers && !strings.ContainsAny(stem, digits):
-			words[i] = stem + "<n>"
+		case !hasDigit(word):
+			dst = append(dst, word...)
+		case len(stem) == 0 || level == byNumbers && !hasDigit(stem):
+			dst = append(append(dst, stem...), "<n>"...)
 		default:
-			words[i] = "<id>"
+			dst = append(dst, "<id>"...)
 		}
+		dst = append(dst, ':')
 	}
-	return strings.Join(words, ":")
+	return dst[:len(dst)-1]
 }
+
+func isDigit(r rune) bool { return r >= '0' && r <= '9' }
+
+func hasDigit(text []byte) bool { return bytes.ContainsFunc(text, isDigit) }
 
 // family sums up the findings on its keys.
 type family struct {
@@ -59,11 +64,6 @@ type family struct {
 	count   int // of what is at risk
 	example undo.Finding
 	isRest  bool // it has the keys of the families that have no line
-}
-
-func (f *family) add(other *family) {
-	f.keys += other.keys
-	f.count += other.count
 }
 
 type familyName struct {
@@ -82,18 +82,22 @@ func newFamilies() (all families) {
 }
 
 func (all *families) add(f undo.Finding) {
+	var scratch [nameBytes]byte
 	for level, known := range all {
 		if known == nil {
 			continue
 		}
-		name := familyName{f.DB, familyOf(f.Key, level)}
+		db, name := f.DB, appendFamily(scratch[:0], f.Key, level)
 		if level == asOne {
-			name.db = 0
+			db = 0
 		}
-		if known[name] == nil {
-			known[name] = &family{name: name.name, example: f}
+		sum := known[familyName{db, string(name)}]
+		if sum == nil {
+			sum = &family{name: string(name), example: f}
+			known[familyName{db, sum.name}] = sum
 		}
-		known[name].add(&family{keys: 1, count: f.Count})
+		sum.keys++
+		sum.count += f.Count
 		if len(known) > maxFamilies {
 			all[level] = nil
 		}
@@ -120,7 +124,8 @@ func (all *families) list(most int) []*family {
 	}
 	rest := &family{name: "*", isRest: most > 1, example: list[most-1].example}
 	for _, f := range list[most-1:] {
-		rest.add(f)
+		rest.keys += f.keys
+		rest.count += f.count
 	}
 	return append(list[:most-1], rest)
 }
