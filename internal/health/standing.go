@@ -84,7 +84,8 @@ func ReadStanding(fields map[string]string) Standing {
 
 func (r *reader) place(id int) (_ Place, exists bool) {
 	place, peer, member := r.attributes("place", id), r.attributes("peer", id), r.attributes("member", id)
-	if r.text("membership") == "" && int64(id) < r.number("members") { // release 0.1
+	membership, members := r.text("membership"), r.number("members")
+	if membership == "" && int64(id) < members { // release 0.1
 		place = attributes{"address": peer["address"], "state": "voter"}
 	}
 	p := Place{
