@@ -63,6 +63,7 @@ type progress struct {
 	snapshot bool // it needs a snapshot, and no entries meanwhile
 	busy     bool // it has a backlog to apply, and wants no entries meanwhile
 	spared   bool // see Spare
+	owed     Slot // the last one with a command of the member's clients
 
 	incarnation Incarnation   // incarnation to which match and ackRound belong
 	vector      Vector        // newest vector in its votes

@@ -7,10 +7,21 @@ package paxos
 // that recovers is not spared, because it votes again only when it has the log up to its Rejoin.
 func (c *Core) Spare(id ReplicaID, spare bool) { c.lead.peers[id].spared = spare }
 
+// Owe tells a leader that the clients of some members wait for a slot. A spared member that is not far behind gets the entries up
+// to that one. Otherwise the writes that were under way when its disk became low would have no result.
+func (c *Core) Owe(to Members, s Slot) {
+	for id := range (to & c.members.All()).All() {
+		c.lead.peers[id].owed = s
+	}
+}
+
 // Spares reports whether a leader currently sends a member no entries.
 func (c *Core) Spares(id ReplicaID) bool {
 	member := &c.lead.peers[id]
 	if !member.spared || member.learner && c.members.Voters.Has(id) {
+		return false
+	}
+	if member.next <= member.owed && member.next >= c.window.first {
 		return false
 	}
 	return c.majority(true, func(_ ReplicaID, p *progress) bool {

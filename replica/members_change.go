@@ -213,6 +213,12 @@ func (r *Replica) HandOver() error {
 	return errors.New("no other member is up and has caught up, so none can lead")
 }
 
+// TransferLeadershipAmong is [Replica.TransferLeadership] with one of some members as the successor.
+func (r *Replica) TransferLeadershipAmong(successors paxos.Members) bool {
+	others := r.Members().Voters &^ successors
+	return r.leading && r.core.TransferLeadership(slices.Collect(others.All())...)
+}
+
 // unfit returns the other members that have a wrong state or a low disk, or cannot write the archive.
 // They would hand the leadership back.
 func (r *Replica) unfit() paxos.Members {

@@ -223,6 +223,7 @@ func (r *Replica) proposeQueue() {
 		p.meter.charge(p.queue[:n], size)
 		p.queue = reuse.DropFirst(p.queue, n)
 		r.announce(awaitedBy, slot)
+		r.core.Owe(awaitedBy, slot)
 		r.values.proposed(slot)
 	}
 }

@@ -183,6 +183,22 @@ func (r *Replica) LowDiskAfter(bytes uint64) (member paxos.ReplicaID, low bool) 
 	return r.reports.lowDisk(r.now.Mono, r.Members().Voters, bytes)
 }
 
+// ReportsLowDisk reports whether a member has last reported a low disk.
+func (r *Replica) ReportsLowDisk(id paxos.ReplicaID) bool { return r.reports.lacksRoom(id) }
+
+// MajorityWithSpace returns the voters but one whose reports since some time show no low disk. It returns none unless they are a majority.
+func (r *Replica) MajorityWithSpace(except paxos.ReplicaID, since time.Duration) paxos.Members {
+	voters := r.Members().Voters
+	withSpace := voters.Without(except).Where(func(id paxos.ReplicaID) bool {
+		heard := &r.reports.of[id]
+		return heard.offersDisk(r.now.Mono) && heard.at >= since && !r.reports.lacksRoom(id)
+	})
+	if withSpace.Size() < voters.Quorum() {
+		return 0
+	}
+	return withSpace
+}
+
 // SetResources tells the replica about its machine. The next report carries it.
 func (r *Replica) SetResources(m Resources) {
 	wasLow := r.diskBudget.low()

@@ -2,14 +2,18 @@ package server_test
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
@@ -111,33 +115,45 @@ func TestRemovedDirectoryStopsTheNode(t *testing.T) {
 	}
 }
 
-// Two of three members have enough disk space, so one of them takes over the
-// leadership.
+// Two of three members have enough disk space, so one of them takes over the leadership, and no write fails.
 func TestLeaderWithLowDiskTransfersLeadership(t *testing.T) {
 	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		low := make([]atomic.Bool, 3)
-		g := startGroup(t, 3, func(o *server.Options) {
-			o.MinFreeBytes = 1000
-			small := &low[o.Index]
-			o.FS = freeSpace{vfs.OS, func() (int64, error) {
-				if small.Load() {
-					return 999, nil
-				}
-				return 1 << 40, nil
-			}}
+	for name, free := range map[string]int64{"low": 99 << 20, "nearly full": 1 << 20} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) { testHandover(t, free) })
 		})
-		first := g.leader()
-		low[first].Store(true)
-		require.Eventually(t, func() bool {
-			for i := range g.nodes {
-				if i != first && g.dial(i).do("SET k v") == "OK" {
-					return true
-				}
+	}
+}
+
+func testHandover(t *testing.T, free int64) {
+	t.Helper()
+	low := make([]atomic.Bool, 3)
+	g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
+		o.MinFreeBytes = 100 << 20
+		small := &low[o.Index]
+		o.FS = freeSpace{vfs.OS, func() (int64, error) {
+			if small.Load() {
+				return free, nil
 			}
-			return false
-		}, patience, 50*time.Millisecond)
+			return 1 << 40, nil
+		}}
 	})
+	first := g.leader()
+	time.Sleep(2 * time.Second) // for the reports of all members
+	var writers sync.WaitGroup
+	for i := range g.nodes {
+		c := g.served(i)
+		writers.Go(func() {
+			for n := 1; n <= 100; n++ {
+				assert.Equal(t, strconv.Itoa(n), c.do(fmt.Sprint("INCR ", i)), "member %d", i)
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
+	}
+	low[first].Store(true)
+	writers.Wait()
+	require.NotEqual(t, first, g.leader())
 }
 
 func TestALowFollowerStopsGrowthAsSoonAsItIsNeeded(t *testing.T) {

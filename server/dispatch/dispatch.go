@@ -24,6 +24,10 @@ type Dispatcher struct {
 	FewReplicas bool   // see [kv.Command]
 	NoRoom      string // the error for growing writes; empty: none
 
+	// HandOver means that this leader's disk is low, but that it refuses nothing, because another member will soon lead.
+	// Requests wait for that member if the disk has no space for them.
+	HandOver bool
+
 	// Waiters has all blocked commands of this member. The driver may add its own.
 	Waiters *kv.Waiters
 
@@ -87,7 +91,14 @@ func (d *Dispatcher) TakeBlocked() (change int) {
 }
 
 // Holds implements [replica.Dispatcher].
-func (d *Dispatcher) Holds() bool { return d.Waiters.Draining() || d.Waiters.Owes() }
+func (d *Dispatcher) Holds() bool {
+	return d.Waiters.Draining() || d.Waiters.Owes() || d.HandOver && !d.takesAnyWrite()
+}
+
+// takesAnyWrite reports whether a low disk has space for writes that nobody examines. A short one may rewrite a large value file.
+func (d *Dispatcher) takesAnyWrite() bool {
+	return d.space.takesUploads() && (d.store == nil || !d.store.Values().Active())
+}
 
 // Waiting implements [replica.Dispatcher].
 func (d *Dispatcher) Waiting() (some, due bool) { return d.Waiters.Waiting() }

@@ -6,7 +6,7 @@
 //
 //	l.Begin(now, facts) // tick, eviction, maxmemory, inputs that have waited for a paused command
 //	...                 // the driver passes its inputs to the replica, or to l
-//	out := l.Output()   // shard mover or census, Replica.Output, options in force
+//	out := l.Output()   // handover, shard mover or census, Replica.Output, options in force
 //	...                 // the driver appends the records
 //	l.Follow(&out)      // dispatcher, held replies
 //	...                 // the driver sends, answers, and starts disk work
@@ -171,6 +171,7 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 // driver can publish both before Follow answers a blocked client.
 func (l *Loop) Output() replica.Output {
 	rd := l.look()
+	l.disk.handover.run(rd)
 	if rd.hasWholeStore() {
 		l.mover.run(rd)
 	}
@@ -221,7 +222,8 @@ func (l *Loop) BetweenCommands(in func(*replica.Replica)) { l.deferred.add(l.rou
 func (l *Loop) Measured(free, least int64) {
 	l.disk.judge(&l.round, free, least)
 	l.waiters.dispatcher.Measured(l.disk.fullest, least-l.round.replica.ReservedDisk())
-	l.mover.disk = migrate.Disk{Known: l.disk.fullest != 0, Spare: l.disk.fullest - least, Low: l.disk.low}
+	l.waiters.dispatcher.HandOver = l.disk.handover.excuses && l.round.leading()
+	l.mover.disk = migrate.Disk{Known: l.disk.fullest != 0, Spare: l.disk.fullest - least, Low: l.disk.low || l.waiters.dispatcher.HandOver}
 	judgeSize(&l.round)
 }
 

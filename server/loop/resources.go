@@ -4,23 +4,16 @@ import (
 	"cmp"
 
 	"diskv/paxos"
-	"diskv/replica"
 )
 
 // diskJudge decides whether a member refuses growing writes. A full disk ends a process, so a member refuses them while its
-// own disk is low, or one that the leader or its majority needs. A leader that is alone with a low disk
-// would refuse for the whole group, so it transfers the leadership.
+// own disk is low, or one that the leader or its majority needs. The leader's disk does not count during a [handover].
 type diskJudge struct {
-	low        bool
-	member     paxos.ReplicaID // whose disk is low
-	lowLeading int             // measurements in a row in which only the leader's disk was low
-	fullest    int64           // the free bytes of the fullest disk that a write needs; 0: not known
+	low      bool
+	member   paxos.ReplicaID // whose disk is low
+	fullest  int64           // the free bytes of the fullest disk that a write needs; 0: not known
+	handover handover
 }
-
-// lowLeadingTurns is the number of measurements in a row before a leader with low disk
-// space transfers the leadership. Enough other members must have space. On a shared
-// disk, all members find it low by then.
-const lowLeadingTurns = 5
 
 func (d *diskJudge) judge(rd *round, free, least int64) {
 	r := rd.replica
@@ -31,24 +24,17 @@ func (d *diskJudge) judge(rd *round, free, least int64) {
 		d.member, d.low = needed, true
 	}
 	d.fullest = free
+	d.handover.measured(rd, own)
+	if d.handover.excuses {
+		d.low = own && !rd.leading()
+		return
+	}
 	if member, available := r.NeededDisk(); available != 0 && member != r.Identity().Index {
 		theirs := int64(available) + r.ReservedDisk() // all members reserve about the same
 		d.fullest = min(cmp.Or(free, theirs), theirs)
 		if !rd.leading() && !own && theirs < least { // the leader's refusals would go through the log
 			d.member, d.low = member, true
 		}
-	}
-	if !rd.leading() || !own || group {
-		d.lowLeading = 0
-		return
-	}
-	d.lowLeading++
-	if d.lowLeading%lowLeadingTurns != 0 {
-		return
-	}
-	begun := r.TransferLeadership()
-	if begun {
-		rd.next.Events = append(rd.next.Events, replica.Event{Text: "transferring the leadership to a member with more disk space"})
 	}
 }
 

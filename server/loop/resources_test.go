@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -34,21 +35,95 @@ func diskOf(low bool) replica.Resources {
 	return replica.Resources{FreeDisk: leastDisk}
 }
 
+// refusing returns the number of members that refuse growing writes.
+func (g *rig) refusing() (members int) {
+	for _, m := range g.members {
+		if _, low := m.LowDisk(); low {
+			members++
+		}
+	}
+	return members
+}
+
 func TestALeaderWithALowDiskHandsOver(t *testing.T) {
 	g := newRig(t, setup{size: 3})
-	first := g.leader()
+	first, follower := g.leader(), g.follower()
 	onlyFirst := func(m *member) replica.Resources { return diskOf(m == first) }
-	g.measure(lowLeadingTurns-1, onlyFirst)
+	for seconds := 0; g.leader() == first; seconds++ {
+		require.Less(t, seconds, 4)
+		require.Zero(t, g.refusing())
+		require.Equal(t, "+OK", follower.do("SET", "k", "v"))
+		g.measure(1, onlyFirst)
+	}
+	require.Equal(t, []string{"transferring the leadership to a member with more disk space"}, first.events)
+	g.measure(1, onlyFirst)
 	id, low := first.LowDisk()
 	require.True(t, low)
 	require.Equal(t, first.r.Identity().Index, id)
-	require.Same(t, first, g.leader(), "the others may share the disk")
+	require.Equal(t, 1, g.refusing())
+}
 
-	g.measure(2, onlyFirst)
+func TestWritesWaitForTheSuccessorOfANearlyFullLeader(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	first, follower := g.leader(), g.follower()
+	onlyFirst := func(m *member) replica.Resources {
+		if m == first {
+			return replica.Resources{FreeDisk: leastDisk / 32}
+		}
+		return diskOf(false)
+	}
+	first.do("SET", "registers", "its origin")
+	first.input(func() {
+		first.r.SetResources(replica.Resources{FreeDisk: leastDisk, LeastDisk: leastDisk})
+		first.Measured(leastDisk/32, leastDisk)
+	})
+	own, other := first.submit(encode("INCR", "own")), follower.submit(encode("INCR", "other"))
+	g.run(tick)
+	g.measure(1, onlyFirst)
+	require.False(t, own.done || other.done)
+	g.measure(3, onlyFirst)
 	require.NotSame(t, first, g.leader())
-	require.Equal(t, []string{"transferring the leadership to a member with more disk space"}, first.events)
-	_, low = g.leader().LowDisk()
-	require.False(t, low)
+	require.Equal(t, ":1", own.reply, "its disk is spared only behind its last write")
+	require.Equal(t, ":1", other.reply)
+
+	applied := first.r.Applied()
+	follower.do("INCR", "other")
+	g.measure(1, onlyFirst)
+	require.Equal(t, applied, first.r.Applied())
+}
+
+func TestMembersThatShareADiskKeepTheirLeader(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	first := g.leader()
+	for range 3 {
+		g.measure(1, func(m *member) replica.Resources { return diskOf(m == first) }) // it has measured last
+		g.measure(3, func(*member) replica.Resources { return diskOf(true) })
+		require.Equal(t, 3, g.refusing())
+		g.measure(1, func(m *member) replica.Resources { return diskOf(m == first) })
+		g.measure(2, func(*member) replica.Resources { return diskOf(false) })
+	}
+	require.Empty(t, first.events)
+	require.Same(t, first, g.leader())
+}
+
+func TestALeaderRefusesWritesIfItsHandoverFails(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	first := g.leader()
+	onlyFirst := func(m *member) replica.Resources { return diskOf(m == first) }
+	g.drops = func(e paxos.Envelope) bool {
+		_, takeover := e.Message.(paxos.Takeover)
+		return takeover
+	}
+	g.measure(4, onlyFirst)
+	require.Zero(t, g.refusing())
+	g.measure(4, onlyFirst)
+	require.Same(t, first, g.leader())
+	require.Equal(t, 3, g.refusing())
+
+	g.drops = nil
+	g.measure(8, onlyFirst)
+	require.NotSame(t, first, g.leader())
+	require.Equal(t, 1, g.refusing())
 }
 
 func TestALeaderRefusesWritesForTheDisksOfItsMajority(t *testing.T) {
@@ -95,10 +170,10 @@ func TestAFollowerRefusesWritesForTheDisksThatItsLeaderNeeds(t *testing.T) {
 	_, low := follower.LowDisk()
 	require.False(t, low)
 
-	g.measure(3, func(m *member) replica.Resources { return diskOf(m == leader) })
+	g.measure(3, func(m *member) replica.Resources { return diskOf(m != follower) })
 	id, low := follower.LowDisk()
 	require.True(t, low)
-	require.Equal(t, leader.r.Identity().Index, id)
+	require.NotEqual(t, follower.r.Identity().Index, id)
 }
 
 func TestTheLeaderTriesTheScriptsOfFollowersOnALowDisk(t *testing.T) {

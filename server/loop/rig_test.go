@@ -23,6 +23,7 @@ type rig struct {
 	t       *testing.T
 	now     time.Duration
 	members []*member
+	drops   func(paxos.Envelope) bool // chooses the messages that get lost; nil: none
 }
 
 // setup describes the members of a rig.
@@ -160,6 +161,9 @@ func (m *member) carryOut(out *replica.Output) {
 		m.put(func(r *replica.Replica) { r.LogDurable(sync) })
 	}
 	for _, e := range slices.Concat(out.Messages, out.AfterSync) {
+		if m.rig.drops != nil && m.rig.drops(e) {
+			continue
+		}
 		m.rig.members[e.To].put(func(r *replica.Replica) { r.Receive(e) })
 	}
 	for _, reply := range out.Replies {

@@ -63,8 +63,8 @@ type Node struct {
 	receiver  *diskWorker // writes the chunks of a copy; the last one waits for the load
 	receiving bool        // the directory may have an open transfer
 
-	searchesQuarantine bool // a worker looks for a snapshot there
-	majorityIsLow      bool // at the last round
+	searchesQuarantine bool        // a worker looks for a snapshot there
+	neededDisks        neededDisks // at the last round
 
 	prober    *diskWorker // has only the probes of the disk
 	fetchers  fetchers

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/state/sizing"
+	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -59,14 +60,23 @@ func (n *Node) followHeadroom(r *replica.Replica) {
 	}
 }
 
-// followMajority asks for a measurement when a leader's majority begins or ceases to need a low disk, because only a measurement renews the verdict.
+// neededDisks are the facts about other members on which the verdict about the disks depends.
+type neededDisks struct {
+	leader        paxos.ReplicaID
+	known         bool
+	majorityIsLow bool
+}
+
+// followMajority asks for a measurement when the leader changes, or the majority begins or ceases to need a low disk. Only a
+// measurement renews the verdict.
 func (n *Node) followMajority(r *replica.Replica) {
-	_, _, leading := r.Leader()
-	_, low := r.LowDisk()
-	if leading && low != n.majorityIsLow {
+	var present neededDisks
+	present.leader, present.known, _ = r.Leader()
+	_, present.majorityIsLow = r.LowDisk()
+	if present != n.neededDisks {
 		n.headroom.ask()
 	}
-	n.majorityIsLow = low
+	n.neededDisks = present
 }
 
 // measure measures the disk of the data directory.

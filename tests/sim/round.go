@@ -61,6 +61,7 @@ func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	if now.Mono >= n.round.measuredAt+w.plan.replica.Heartbeat {
 		n.round.measuredAt = now.Mono
 		n.loop.Measured(int64(resources.FreeDisk), leastDisk)
+		n.checkHandover()
 	}
 	if w.service == paxos.ServiceSharded {
 		// The simulated cluster holds no group back, so their levels differ more often than in diskvd.
@@ -69,6 +70,17 @@ func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	}
 	if n.rep.Paused() && n.suffers(0.1) {
 		n.loop.BetweenCommands(n.afterPause)
+	}
+}
+
+// checkHandover follows a measurement. A leader refuses no write while it hands over for its disk.
+func (n *node) checkHandover() {
+	if !n.loop.Dispatcher().HandOver {
+		return
+	}
+	n.w.mark("members: leader with a low disk refuses nothing")
+	if _, low := n.loop.LowDisk(); low {
+		n.w.fail("leader %v refuses writes while it hands over", n)
 	}
 }
 

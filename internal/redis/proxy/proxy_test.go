@@ -45,7 +45,7 @@ type script struct {
 	now      time.Duration
 	states   map[string]string // of each member: yes, no, silent or dead
 	sessions []string
-	disk     string
+	disks    map[string]string
 }
 
 func newScript(tb testing.TB) *script {
@@ -72,7 +72,7 @@ func (s *script) pass(d time.Duration) {
 			case "yes", "no":
 				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
 				require.NoError(s.tb, err)
-				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disk)})
+				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disks[address])})
 				s.Members().Answered(address, v)
 			}
 		}
@@ -340,9 +340,29 @@ func TestAWriteWithoutSpaceForItsReplyIsKnownNotToHaveRun(t *testing.T) {
 	c.hears("-TRYAGAIN the command was not executed: for 30s the group has had no space.*")
 }
 
+func TestAProxyLeavesALowDiskForAMemberWithSpace(t *testing.T) {
+	s := newScript(t)
+	s.disks = map[string]string{"a": "low"}
+	s.pass(proxy.ProbeInterval)
+	s.disks = map[string]string{"a": "low", "b": "low", "c": "low"}
+	s.pass(2 * time.Second)
+	require.Equal(t, "a", s.Members().Current(), "they share a disk")
+
+	s.disks["c"] = "ok"
+	s.states["c"] = "no"
+	s.pass(2 * time.Second)
+	require.Equal(t, "a", s.Members().Current())
+	s.states["c"] = "yes"
+	s.pass(time.Second)
+	require.Equal(t, "c", s.Members().Current())
+	moves := s.Members().Moves
+	s.pass(time.Minute)
+	require.Equal(t, moves, s.Members().Moves)
+}
+
 func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
 	s := newScript(t)
-	s.disk = "low"
+	s.disks = map[string]string{"a": "low", "b": "low", "c": "low"}
 	s.pass(proxy.ProbeInterval)
 	c := talk{s.Open(), s}
 	c.say("INCR k", "INCR k", "GET k", "EVAL a", "EVAL b", "INCR k")
