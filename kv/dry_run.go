@@ -17,7 +17,7 @@ import (
 //
 //  1. A run that is rolled back leaves no trace in the state, the statistics, the events or the replication stream.
 //  2. Its reply stands only if nothing has changed, and the log would have given the same one. Such a run is a *trial*, and ends like a query.
-//  3. The log gives every refusal but that of a low disk, because it has the present limits and stamps.
+//  3. The log gives the refusals, because it has the present limits and stamps. The exceptions are a low disk, and early_refusal.go.
 //  4. Only changes of keys can be rolled back here. The polls of streams and SCRIPT LOAD end the run themselves before a change, and a
 //     script stops at its first one (script_trial.go).
 
@@ -95,8 +95,8 @@ func (s *Store) runDry(dst []byte, now int64, a *admission, purpose dryPurpose) 
 }
 
 // mayBeTried reports whether a write may come as a query.
-func (a *admission) mayBeTried(cmd *Command) bool {
-	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, cmd.Args) != 0 || cmd.LowDisk
+func (s *Store) mayBeTried(cmd *Command, a *admission) bool {
+	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, cmd.Args) != 0 || cmd.LowDisk || s.trial.refusals.allowed
 }
 
 // try runs the decoded write as a trial. It appends no reply if the write needs the log, or must be retried.
@@ -104,13 +104,23 @@ func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bo
 	if !s.has(release.ScriptTrials) {
 		return dst, false
 	}
-	result := s.runDry(dst, now, a, forReply)
+	var result dryRun
+	if s.trial.refusals.allowed {
+		result = s.tryForRefusal(dst, now, a)
+	} else {
+		result = s.runDry(dst, now, a, forReply)
+	}
 	return result.reply, result.retry
 }
 
 // runAndJudge runs the command of a dry run, and notes its effect. It abandons the command unless its reply stands.
 func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
-	t := &s.trial
+	t, start := &s.trial, len(c.Out)
+	if refused := t.refusals.take(s.refusalBeforeRun(cmd, a)); refused {
+		t.result.effect = dryUnchanged
+		c.Fail(OutOfMemory)
+		return
+	}
 	if effect, runs := s.admitDry(c, cmd, a); !runs {
 		t.result.effect = effect
 		c.NeedLog()
@@ -127,6 +137,9 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 	if t.purpose != forReply || changed || a.transaction != nil && slices.ContainsFunc(a.transaction.commands, byLog) {
 		c.NeedLog()
 	}
+	if !c.Budget.Overdrawn() && !c.MustRetry && t.refusals.needsLogForTime(c.Out[start:]) {
+		c.NeedLog()
+	}
 }
 
 // admitDry decides whether a command runs dry, and otherwise returns its effect. It may defer a refusal to the end of the command.
@@ -134,7 +147,7 @@ func (s *Store) admitDry(c *command.Call, cmd *Command, a *admission) (effect dr
 	switch purpose := s.trial.purpose; {
 	case purpose == forRefusal || a.spec.RunsScript(): // their host checks each command
 		return dryUnknown, true
-	case (purpose == forEffect || cmd.LowDisk) && a.isUndoable():
+	case (purpose == forEffect || cmd.LowDisk || s.trial.refusals.on && a.mayGrow) && a.isUndoable():
 		return dryUnchanged, s.refuseOrDefer(cmd, a) == ""
 	case a.refusal(s.shortages(cmd, a)) != "":
 		return dryUnchanged, false

@@ -101,7 +101,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	if a.keyed {
 		s.stats.requests++
 	}
-	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !a.mayBeTried(&s.decoded)) {
+	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !s.mayBeTried(&s.decoded, a)) {
 		refusal = command.ErrNotARead
 	}
 	switch {

@@ -127,9 +127,13 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 // Grow implements [script.Host].
 func (h *scriptHost) Grow(dst []byte, n int) []byte { return h.outer.Budget.Grow(dst, n) }
 
-// refuse refuses a script that may write. A trial leaves that to the log, which has the present limits and stamps.
+// refuse refuses a script that may write. Most trials leave that to the log, which has the present limits and stamps.
 func (h *scriptHost) refuse(refusal string) {
-	if h.needLog() {
+	stands := storeOf(h.outer).trial.refusals.take(refusal)
+	if !stands {
+		stands = h.needLog()
+	}
+	if stands {
 		h.outer.Fail(refusal)
 	}
 }

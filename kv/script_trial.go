@@ -24,6 +24,7 @@ type trial struct {
 	declined  bool // it has ended, and needs the log
 	atReplica bool // see [Store.TryAsReplica]
 	result    dryRun
+	refusals  earlyRefusals
 
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
@@ -135,13 +136,18 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	if !h.screens || h.neededLog || a.spec == nil {
 		return true
 	}
+	t := &storeOf(h.outer).trial
+	refusedEarly := t.refusals.take(refusal)
 	switch {
-	case refusal == errLowDisk: // the log would have the same stamp
+	case refusal == errLowDisk || refusedEarly: // the log would have the same stamp, or the same limit
 		return true
 	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
-	case a.spec.Name == "time" && storeOf(h.outer).trial.purpose == forRefusal:
-		storeOf(h.outer).trial.result.sawClock = true
+	case a.spec.Name == "time" && t.purpose == forRefusal:
+		t.result.sawClock = true
+		return true
+	case a.spec.Name == "time" && t.refusals.on:
+		t.refusals.readTime = true
 		return true
 	case differsInLog(a.spec):
 		return h.needLog()
@@ -205,7 +211,8 @@ func (h *scriptHost) endScreening(workBefore int) {
 	if hasEffects || lacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
-	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && s.trial.purpose != forRefusal) {
+	onlyRefuses := s.trial.purpose == forRefusal || s.trial.refusals.given || s.trial.refusals.readTime
+	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !onlyRefuses) {
 		observe(c.Args[1], h.neededLog)
 	}
 }

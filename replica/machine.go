@@ -197,6 +197,7 @@ type machine struct {
 	dropping    Dropping
 	evicting    Evicting
 	leasing     Leasing
+	refusing    Refusing
 	levelled    Levelled
 	numbering   Numbering
 	pausing     Pausing
@@ -223,6 +224,7 @@ func resolve(s StateMachine) machine {
 	m.dropping, _ = s.(Dropping)
 	m.evicting, _ = s.(Evicting)
 	m.leasing, _ = s.(Leasing)
+	m.refusing, _ = s.(Refusing)
 	m.levelled, _ = s.(Levelled)
 	m.numbering, _ = s.(Numbering)
 	m.pausing, _ = s.(Pausing)

@@ -145,6 +145,7 @@ func (r *Replica) followMachine() {
 	applied, commit := r.core.Applied(), r.core.Commit()
 	r.reads.cold.overtaking = applied < commit && r.exec.whole() && r.values.holdsEntry(r.leading)
 	r.reads.release(applied, commit)
+	r.releaseBehindWrites()
 }
 
 // tickBusy keeps requests from timing out behind a long command. A leader tells the followers,

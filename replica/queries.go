@@ -31,6 +31,11 @@ func (r *Replica) ReadWithin(t Token, q []byte, allow *Allowance) {
 // the chosen slots that this member can apply.
 func (r *Replica) admitRead(q query) {
 	a := q.allow
+	if a.Refusals && !a.inTurn {
+		if held := r.holdBehindWrites(q); held {
+			return
+		}
+	}
 	switch {
 	case a.leased:
 	case r.core.SoleVoter():
@@ -273,7 +278,7 @@ func (r *Replica) askMachine(dst []byte, q *query) (reply []byte, long LongRead,
 		tracer.Executing(q.token)
 	}
 	r.runner.asking = q.token
-	reply, long, ok = r.machine.query(dst, max(q.at, r.clock.Applied()), q)
+	reply, long, ok = r.queryMachine(dst, q)
 	r.runner.asking = nil
 	r.reads.cold.running = nil
 	return reply, long, ok

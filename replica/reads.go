@@ -33,6 +33,8 @@ type reads struct {
 	timeEntry timeEntry
 	cold      coldReads
 	parked    []*Allowance // whose queries wait for room in the shared allowance
+
+	behindWrites []behindWrites // the oldest first; they precede all stages
 }
 
 // query is a read that waits.
@@ -120,7 +122,7 @@ func (rs *reads) runnable() bool {
 
 // needTicks reports whether a query waits for something that no input announces.
 func (rs *reads) needTicks() bool {
-	return len(rs.follower.waiting) > 0 || len(rs.parked) > 0 || rs.timeEntry.wanted || rs.cold.awaited != nil
+	return len(rs.follower.waiting) > 0 || len(rs.parked) > 0 || len(rs.behindWrites) > 0 || rs.timeEntry.wanted || rs.cold.awaited != nil
 }
 
 // finish takes the machine's results for a query. It keeps a query that needs a time entry or room for

@@ -32,3 +32,6 @@ const ResumedSubscribers = Seventh
 
 // VitalSelects adds the prefix DISKV.VITAL, with which a proxy sends a SELECT between two writes of one round.
 const VitalSelects = Seventh
+
+// FirstCopies lets a member mark all forwarded writes of a pipeline that have no other copy. Full memory can then refuse them before the log.
+const FirstCopies = Seventh

@@ -112,6 +112,7 @@ type forwardedCommand struct {
 
 	session *onceSession // of a write; nil: none yet
 	encoded []byte       // wire form; nil: not encoded yet
+	mark    string       // of that form
 	fresh   bool         // only this member sends copies under its client's session
 	unsure  bool         // the group may have executed a copy
 	sent    bool         // the same for a write whose reply is long, or waits behind a long one
@@ -335,9 +336,6 @@ func (d *delivery) attempt(addr string, cmds []forwardedCommand) []resp.Value {
 		if d.relays {
 			ways[i] = cmds[i].passage()
 		}
-	}
-	if mayBeTried(cmds, d.router.View(), d.lowDisk()) {
-		encoded[0] = withPrefix(Fresh, encoded[0])
 	}
 	replies, long, err := d.router.forwardLinks.exchangeInParts(ctx, addr, encoded, ways)
 	return d.review(addr, cmds, replies, long, err)

@@ -193,21 +193,29 @@ func TestErrorsHideTheSessionOfAMember(t *testing.T) {
 	})
 }
 
-func TestOnlyAFreshScriptThatTravelsAloneMayBeTried(t *testing.T) {
-	command := func(line string, unsure bool) forwardedCommand {
+func TestOnlyTheOnlyCopyOfAWriteIsMarked(t *testing.T) {
+	command := func(line string, session *onceSession, unsure bool) forwardedCommand {
 		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))
 		require.Nil(t, refusal)
-		return forwardedCommand{Prepared: &p, session: new(onceSession), unsure: unsure}
+		return forwardedCommand{Prepared: &p, session: session, unsure: unsure}
 	}
-	script, write, view := command("EVAL return 0", false), command("SET k v", false), &View{Level: release.FreshCopies}
-	require.True(t, mayBeTried([]forwardedCommand{script}, view, false))
-	require.False(t, mayBeTried([]forwardedCommand{script}, &View{Level: release.Fourth}, false))
-	require.False(t, mayBeTried([]forwardedCommand{script, write}, view, false))
-	require.False(t, mayBeTried([]forwardedCommand{write}, view, false))
-	require.False(t, mayBeTried([]forwardedCommand{command("EVAL return 0", true)}, view, false))
-	require.True(t, mayBeTried([]forwardedCommand{write}, view, true))
-	require.False(t, mayBeTried([]forwardedCommand{write, write}, view, true))
-	require.False(t, mayBeTried([]forwardedCommand{command("SET k v", true)}, view, true))
-	script.session = nil // it has the session of a client
-	require.False(t, mayBeTried([]forwardedCommand{script}, view, false))
+	marks := func(level release.Level, cmds ...forwardedCommand) (all []string) {
+		last := lastFresh(cmds, &View{Level: level})
+		for i := range cmds {
+			all = append(all, cmds[i].markAt(i, last))
+		}
+		return all
+	}
+	own := new(onceSession)
+	script, write, read := command("EVAL return 0", own, false), command("SET k v", own, false), command("GET k", nil, false)
+	repeated, ofClient := command("SET k v", own, true), command("EVAL return 0", nil, false)
+	require.Equal(t, []string{Fresh}, marks(release.FreshCopies, script))
+	require.Equal(t, []string{Fresh}, marks(release.FreshCopies, write))
+	require.Equal(t, []string{""}, marks(release.Fourth, script))
+	require.Equal(t, []string{"", ""}, marks(release.Sixth, script, write))
+	require.Equal(t, []string{First, "", "", Fresh, ""}, marks(release.FirstCopies, script, repeated, ofClient, write, read))
+	for _, last := range []forwardedCommand{repeated, ofClient} {
+		require.Equal(t, []string{""}, marks(release.FirstCopies, last))
+		require.Equal(t, []string{"", ""}, marks(release.FirstCopies, write, last))
+	}
 }

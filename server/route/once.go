@@ -12,7 +12,6 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/server/node"
 )
@@ -140,8 +139,10 @@ func (d *delivery) number(ctx context.Context, addr string, cmds []forwardedComm
 	if err := d.begin(ctx, addr, cmds); err != nil {
 		return nil, err
 	}
+	view := d.router.View()
+	last := lastFresh(cmds, view)
 	for i := range cmds {
-		cmds[i].encode(d.router.View())
+		cmds[i].encode(view, cmds[i].markAt(i, last))
 	}
 	return cmds, nil
 }
@@ -204,14 +205,16 @@ func (f *forwardedCommand) conceal(reply resp.Value) resp.Value {
 	return reply
 }
 
-// encode encodes the command once, for all attempts.
-func (f *forwardedCommand) encode(v *View) {
-	if f.encoded != nil {
+// encode encodes the command for all attempts with the same mark, which is [Fresh], [First] or nothing.
+func (f *forwardedCommand) encode(v *View, mark string) {
+	if f.encoded != nil && f.mark == mark {
 		return
 	}
 	p := *f.Prepared
 	if s := f.session; s != nil {
-		s.seq++
+		if f.encoded == nil {
+			s.seq++
+		}
 		p.Command.Session = s.id
 		p.Command.Seq = s.seq
 		p.Command.Owner = kv.OwnedByMembers
@@ -229,33 +232,48 @@ func (f *forwardedCommand) encode(v *View) {
 	if client := p.Command.Client; len(client) > 0 {
 		words = append([][]byte{[]byte(ByClient), client}, words...)
 	}
-	f.encoded = resp.AppendCommand(nil, words...)
-}
-
-// mayBeTried reports whether the other member may try a write as a read, which its session would not remember. That is safe
-// while no other copy can run, and if no later write travels with it: a repetition would run after that one.
-// On a low disk, any write may have a trial.
-func mayBeTried(cmds []forwardedCommand, v *View, lowDisk bool) bool {
-	f := &cmds[0]
-	if len(cmds) > 1 || f.session == nil && !f.fresh || f.unsure || v.Level < release.FreshCopies {
-		return false
+	if mark != "" {
+		words = append([][]byte{[]byte(mark)}, words...)
 	}
-	return lowDisk || f.Spec != nil && (f.Spec.RunsScript() || idlewrite.KindOf(f.Spec.Name, f.Command.Args) != 0)
+	f.encoded = resp.AppendCommand(nil, words...)
+	f.mark = mark
 }
 
-// withPrefix returns an encoded command with a further word before its others.
-func withPrefix(word string, encoded []byte) []byte {
-	head, words, _ := bytes.Cut(encoded, []byte("\r\n"))
-	count, _ := resp.ParseInt(head[1:])
-	const frames = 32 // bytes
-	out := resp.AppendArray(make([]byte, 0, frames+len(word)+len(words)), int(count)+1)
-	return append(resp.AppendBulkString(out, word), words...)
+// isOnlyCopy reports whether the command is a write of which no other copy can run.
+func (f *forwardedCommand) isOnlyCopy() bool {
+	return f.Write && !f.unsure && (f.session != nil || f.fresh)
+}
+
+// lastFresh returns the place of the last write if the other member may try it as a read, and otherwise -1. Its session would not
+// remember that. This is safe while no other copy can run, and if no later write travels with it: a repetition would run after that one.
+func lastFresh(cmds []forwardedCommand, v *View) int {
+	last := len(cmds) - 1
+	for last > 0 && !cmds[last].Write {
+		last--
+	}
+	if v.Level < release.FreshCopies || len(cmds) > 1 && v.Level < release.FirstCopies || !cmds[last].isOnlyCopy() {
+		return -1
+	}
+	return last
+}
+
+// markAt returns the mark of the command at some place. last is the result of lastFresh.
+func (f *forwardedCommand) markAt(place, last int) string {
+	switch {
+	case place == last:
+		return Fresh
+	case place < last && f.Grows && f.isOnlyCopy():
+		return First
+	}
+	return ""
 }
 
 // The prefixes of a forwarded command, in their order.
 const (
 	// Fresh precedes a write of which no other copy has run, or will run. It needs feature level 0.5.
 	Fresh = "DISKV.FRESH"
+	// First takes its place if later writes travel with this one, the last of them with Fresh. It needs feature level 0.7.
+	First = "DISKV.FIRST"
 	// ByClient precedes the [kv.Command.Client] of a write. It needs feature level 0.5.
 	ByClient = "DISKV.BY"
 	// AsUser and a name precede each command, except that of the default user.

@@ -2,6 +2,8 @@ package mutations
 
 const scriptRuns = "TestScripts -sim.scriptseeds=6"
 
+const refusalRuns = "TestScripts -sim.scriptseeds=60"
+
 // ofScripts breaks the rules by which a script skips the log, or a low disk keeps it out.
 var ofScripts = []mutation{
 	{"pcall swallows the write of a trial", "kv/script_host.go",
@@ -106,4 +108,26 @@ var ofScripts = []mutation{
 	{"a postponed dry run goes on reading values", "kv/internal/spill/load.go",
 		"|| v.reader.postponed)", "|| v.reader.postponed && !MUTANT)",
 		"kv", "TestPlaceOfAValueChangesNoOutcome"},
+}
+
+// ofRefusals breaks the rules by which full memory refuses a write before the log.
+var ofRefusals = []mutation{
+	{"a refusal ignores the writes under way", "replica/reads_refusals.go",
+		"if !r.awaits(present) {", "if MUTANT || !r.awaits(present) {",
+		"tests/sim", refusalRuns},
+	{"a refusal ignores a raised limit", "kv/early_refusal.go",
+		"if mayRise ||", "if mayRise && !MUTANT ||",
+		"kv", "TestNoTrialRefusesWhatTheNextBatchMayTake"},
+	{"a trial refuses an operation that has run", "kv/early_refusal.go",
+		"case s.isRepeated(&s.decoded):", "case s.isRepeated(&s.decoded) && !MUTANT:",
+		"kv", "TestNoTrialRefusesWhatTheNextBatchMayTake"},
+	{"full memory logs its refusals", "server/internal/pipeline/full_memory.go",
+		"if !req.Grows ||", "if MUTANT || !req.Grows ||",
+		"server", "TestRefusedWritesTakeNoSlots"},
+	{"a write with another copy is refused before the log", "server/internal/pipeline/full_memory.go",
+		"&& !req.OnlyCopy && !req.Followed:", "&& !req.OnlyCopy && !req.Followed && !MUTANT:",
+		"server", "TestAWriteThatMayHaveAnotherCopyIsRefusedInTheLog"},
+	{"a logged write follows a refusal that no session remembers", "server/internal/pipeline/full_memory.go",
+		"if req.trial && req.Followed {\n\t\tw.", "if req.trial && req.Followed && !MUTANT {\n\t\tw.",
+		"server", "TestTheGroupRemembersARefusalOnlyBeforeALoggedWrite"},
 }

@@ -218,6 +218,9 @@ func (m *machine) observeQuery(dst, query []byte, ask func() ([]byte, bool)) (re
 		return reply, ok
 	}
 	m.check.queried(m, query)
+	if ok && outOfMemory(reply[len(dst):]) {
+		m.check.refusedEarly(m, query)
+	}
 	if !ok && !m.node.led {
 		m.node.w.mark("members: follower asks for the leader's time")
 	} else if !ok {

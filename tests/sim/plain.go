@@ -50,10 +50,12 @@ func (q *request) alive() bool { return q.at.process == q.process }
 // pipeline is a series of writes, or of reads, that a client sends at once.
 type pipeline struct {
 	requests  []*request
-	left      int    // requests without an outcome
-	split     bool   // has a command in pieces
-	tentative bool   // of trials; see trials.go
-	then      func() // nil once the client has stopped waiting
+	left      int        // requests without an outcome
+	split     bool       // has a command in pieces
+	tentative bool       // of trials; see trials.go
+	refusable bool       // full memory may refuse these; see refusals.go
+	earlier   []*request // writes that were under way at the arrival of such trials
+	then      func()     // nil once the client has stopped waiting
 
 	answered func(replica.Reply) // sees each outcome, unless nil
 }
@@ -237,7 +239,10 @@ func (n *node) read(r *replica.Replica, p *pipeline) {
 	if r.Serves() {
 		read = r.ReadHere
 	}
-	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true, Tentative: p.tentative}
+	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true, Tentative: p.tentative, Refusals: p.refusable}
+	if p.refusable {
+		n.noteEarlierWrites(p)
+	}
 	for _, q := range p.requests {
 		q.allow = allow
 		read(q, q.op.encode(0), allow)

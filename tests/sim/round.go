@@ -29,6 +29,7 @@ import (
 // roundFacts is what a process keeps between its rounds.
 type roundFacts struct {
 	measuredAt time.Duration // on the clock of the process
+	usedThen   int64         // the memory of the state at that measurement
 	restsSince time.Duration // on the same clock; see checkRest
 	rests      int           // rounds since then
 }
@@ -60,6 +61,7 @@ func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	n.loop.Begin(now, facts)
 	if now.Mono >= n.round.measuredAt+w.plan.replica.Heartbeat {
 		n.round.measuredAt = now.Mono
+		n.round.usedThen = n.machine().Memory()
 		n.loop.Measured(int64(resources.FreeDisk), leastDisk)
 		n.checkHandover()
 	}
@@ -163,7 +165,7 @@ func (n *node) endRound(now time.Duration) bool {
 }
 
 func (n *node) stopOutgrown() {
-	limit, used := n.measure().MemoryLimit, n.machine().Memory()
+	limit, used := n.measure().MemoryLimit, n.round.usedThen
 	if limit == 0 || used <= int64(limit/2) {
 		n.w.fail("member %v stops with %d bytes of data and --max-memory %d", n, used, limit)
 	}

@@ -54,7 +54,13 @@ func (w *group) tryPipeline(d dice, then func()) {
 		op.tried = op.verb != verbDelete && !addsToSet || op.number%2 == 0 // DEL and SADD also have a trial without a script
 	}
 	n := w.drawNode(d)
-	p := &pipeline{tentative: true}
+	p := &pipeline{tentative: true, refusable: d.chance(0.5)}
+	for _, op := range ops {
+		op.tried = op.tried && (!p.refusable || op.reads() || d.chance(0.5)) // any write may come without a script
+	}
+	if !w.calm && d.chance(0.06) {
+		w.fillMemory(d)
+	}
 	p.then = func() {
 		i := slices.IndexFunc(ops, func(op *operation) bool { return op.request.outcome == replica.Declined })
 		if i < 0 || ops[i].reads() {
@@ -88,6 +94,10 @@ func (c *checker) tried(q *request, r replica.Reply) {
 		}
 	}
 	c.inOrder(q)
+	if q.pipe.refusable && !op.reads() && outOfMemory(r.Data) {
+		w.mark("scripts: write refused before the log")
+		return
+	}
 	c.read(q, r.Data)
 	switch {
 	case op.verb == verbDelete && !op.tried:

@@ -5,7 +5,8 @@
 //
 //  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting.
 //  2. The member executes nothing behind a reply that [Interrupts], a refused MULTI, or a refused command that is
-//     [Prefix.Vital]. It closes the connection, except after [LongRead].
+//     [Prefix.Vital]. It closes the connection, except after [LongRead]. A write gets that too if an earlier one of its round
+//     was refused outside the log.
 //  3. The member remembers that it has closed the connection on purpose, and then refuses its token with [CodeDismissed].
 //
 // A relay has the rights of its login, and no others. docs/dev/protocol.md has the argument for exactly once.

@@ -182,11 +182,17 @@ func shareOf(limit int64) int64 { return max(limit/repliesShare, minReplies) }
 // Popped elements could otherwise fill a small group until their sessions expire.
 func (t *Table) TrimReplies(limit, now int64) (dropped int, grown int64) {
 	before := t.bytes
-	for ; dropped < trimPerCommand && t.ExceedsShare(limit); dropped++ {
-		if next := t.oldestReply(); next.class != largeRead && next.used > now+t.offset-retryMillis {
-			break
-		}
+	for ; dropped < trimPerCommand && t.CanTrim(limit, now); dropped++ {
 		t.dropReply()
 	}
 	return dropped, t.bytes - before
+}
+
+// CanTrim reports whether [Table.TrimReplies] would drop a reply.
+func (t *Table) CanTrim(limit, now int64) bool {
+	if !t.ExceedsShare(limit) {
+		return false
+	}
+	next := t.oldestReply()
+	return next.class == largeRead || next.used <= now+t.offset-retryMillis
 }

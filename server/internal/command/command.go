@@ -37,6 +37,10 @@ type Request struct {
 	Awaited     bool           // a proxy's message, which is dropped if its relay has closed
 	Tentative   bool           // a write that is first tried as a read
 	OnlyCopy    bool           // an operation of a session that no other copy can execute, whoever has sent it
+	Followed    bool           // the same, but later writes of its round travel with it
+	Refusable   bool           // a write that is first tried as a read, because full memory will probably refuse it
+	Kind        uint32         // of a write that full memory may let pass; 0: none
+	Round       uint64         // of the operations that a proxy or a member has sent together
 	CountsFirst bool           // it will probably publish, so the other groups are asked before its first run
 	WasTried    bool           // a low disk has given it a trial
 	IdleKind    idlewrite.Kind // of a plain write that may change nothing

@@ -46,8 +46,10 @@ type batch struct {
 	hasRead    bool // usualReply is known
 	usualReply int  // the mean size of the replies to the last reads, unless it counts as unsent
 
-	onlyPops bool           // all its commands are in removesItsReply
-	idleKind idlewrite.Kind // of its first plain write with a trial; 0: none
+	onlyPops  bool           // all its commands are in removesItsReply
+	idleKind  idlewrite.Kind // of its first plain write with a trial; 0: none
+	refusable bool           // it has had a trial for full memory
+	followed  bool           // it has had one of an operation that is [command.Request.Followed]
 
 	call   pubsub.Call   // lasts from its first request with counts of subscribers
 	passed bool          // messages may pass it; see Replies.letPushesPass
@@ -152,6 +154,8 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	if added.trial && b.idleKind == 0 {
 		b.idleKind = req.IdleKind
 	}
+	b.refusable = b.refusable || added.trial && req.Refusable
+	b.followed = b.followed || added.trial && req.Followed
 	switch {
 	case added.trial && b.member.mayLackReplicas():
 		doubted := req.Command
@@ -322,6 +326,8 @@ func (b *batch) reset() {
 	b.conn.EndBatch()
 	b.held = 0
 	b.idleKind = 0
+	b.refusable = false
+	b.followed = false
 	b.submitted = 0
 	b.mostBytes, b.replyBytes = 0, 0
 	b.ordered, b.counted, b.mixed = false, false, false
@@ -378,6 +384,7 @@ func (b *batch) submit(r *replica.Replica) {
 		return
 	}
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil, Tentative: true}
+	b.allow.Refusals = b.refusable
 	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
 	part := b.usePart(b.nextPart(r))
 	if b.kind == writes {

@@ -102,6 +102,9 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	if refusal := e.replies.stop.refusal(req); refusal != "" {
 		return stopped, refusal
 	}
+	if refusal := e.refusalBehindTrial(req); refusal != "" && !e.tries(req) {
+		return stopped, refusal
+	}
 	if passed < lowDisk && e.member.needsScreening(req) && !e.tries(req) {
 		return lowDisk, ""
 	}

@@ -21,6 +21,7 @@ type executor struct {
 	submit    [1]node.Input // submits batch; an array, so that posting it allocates nothing
 	nextWait  forwardedWait
 	moveWaits movewait.Budget
+	splits    int  // times that a trial of this pipeline has waited for earlier writes; see full_memory.go
 	stalled   bool // some command has waited long for a shard or another member, so the client may have left before a later one
 	popping   bool // the last command of this pipeline was a blocking pop that has not waited; see pops.go
 
@@ -135,6 +136,12 @@ func (e *executor) reject(req *command.Request, refusal string) {
 
 // enqueue adds a request to this batch or to the next one, unless its pipeline has stopped.
 func (e *executor) enqueue(req *command.Request, kind batchKind) {
+	if kind == writes {
+		e.logFollowed(req)
+	}
+	if kind == reads && req.Refusable && e.batch.hasWrites() {
+		e.splits++
+	}
 	if e.batch.idleKind != 0 && (kind == writes || kind == publications || kind == shardPublications) {
 		e.giveUpTrials()
 	}
@@ -212,6 +219,7 @@ func (e *executor) runBatch() []command.Request {
 			e.refundPops()
 			return nil
 		}
+		b.takeBackFollowed()
 		e.decide()
 		if b.listens {
 			e.replies.orderPushes(b.reqs)

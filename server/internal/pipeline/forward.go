@@ -60,7 +60,11 @@ func (e *executor) redirect(req *command.Request, d route.Destination) string {
 func (e *executor) forward(reqs []request, overtaken bool) {
 	for len(reqs) > 0 && !e.relayEnded() {
 		n := 1
-		if refusal := e.replies.stop.refusalElsewhere(&reqs[0].Request); refusal != "" {
+		refusal := e.replies.stop.refusalElsewhere(&reqs[0].Request)
+		if refusal == "" {
+			refusal = e.refusalBehindTrial(&reqs[0].Request)
+		}
+		if refusal != "" {
 			e.out.LockWriter()
 			e.replies.begin(&reqs[0])
 			e.replies.refuse(&reqs[0].Request, refusal)

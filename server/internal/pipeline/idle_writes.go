@@ -57,6 +57,7 @@ func (e *executor) giveUpTrials() {
 
 // settleReads ends a batch of reads before a write.
 func (e *executor) settleReads(next *command.Request) {
+	e.logFollowed(next)
 	if e.batch.idleKind != 0 && !next.Blocks() {
 		e.giveUpTrials()
 	}

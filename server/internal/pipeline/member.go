@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"hash/maphash"
 	"log/slog"
 	"sync/atomic"
 	"time"
@@ -128,6 +129,7 @@ type Member struct {
 
 	readers    *readers.Pool
 	forecast   *forecast.Table
+	fullMemory fullMemory
 	noteScript func(name []byte, neededLog bool) // of forecast; made once, because a method value allocates
 	sources    *sources.Cache
 	moves      *allkeys.Moves
@@ -149,6 +151,7 @@ type Member struct {
 func NewMember(env Env, r *reserve.Reserve) *Member {
 	m := &Member{Env: env, forecast: forecast.New(), moves: allkeys.NewMoves(env.Router)}
 	m.noteScript = m.forecast.Note
+	m.fullMemory.seed = maphash.MakeSeed()
 	memory := r.Pool()
 	m.sources = sources.New(int(memory.Limit(mempool.Scripts)))
 	m.timeouts = timeouts{loop: env.Node, pending: make(map[time.Duration]*timeout)}
@@ -186,6 +189,9 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
 	if _, known, _ := r.Leader(); !known {
 		m.Node.TickBy(m.Pool.NoteOutage(now))
+	}
+	if !m.Options.Shardmaster() && !r.Paused() {
+		m.fullMemory.observe(r)
 	}
 	m.watchPrograms(r, now)
 	m.enterHeldWaits(r)

@@ -136,7 +136,7 @@ func (p *Pipeline) Do() {
 // WantsMore implements [conn.Polled]. Writes gain, because a batch shares one fsync. A plain trial may yet become one.
 func (p *Pipeline) WantsMore() bool {
 	b := &p.executor.batch
-	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards || b.idleKind != 0)
+	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards || b.idleKind != 0 || b.refusable)
 }
 
 // Batch implements [conn.Polled].
@@ -154,6 +154,7 @@ func (p *Pipeline) TryFinish(now time.Duration) bool { return p.executor.tryFini
 func (p *Pipeline) AwaitMore() bool {
 	if !p.conn.In.MayHaveMore() {
 		p.executor.moveWaits.Reset()
+		p.executor.splits = 0
 	}
 	return p.replies.stop.awaitPipeline()
 }

@@ -20,6 +20,7 @@ type Replies struct {
 	log *recorder
 
 	forecast     idlewrite.Forecast
+	unrecorded   uint64 // the last round in which a trial has answered an operation that later writes follow
 	early        earlyReplies
 	mute         mute
 	droppedError bool          // the running handler has failed without a reply
@@ -112,6 +113,7 @@ func (w *Replies) resume(current mute) { w.mute = current }
 // must not block.
 func (w *Replies) complete(req *request, now time.Duration) {
 	w.noteIdle(req)
+	w.noteRefusal(req)
 	if req.Step && command.IsError(req.reply) && !w.session.Migrating {
 		req.reply = resp.AppendError(nil, refusalFor(req, command.ErrorText(req.reply)))
 	}

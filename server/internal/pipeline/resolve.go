@@ -21,11 +21,17 @@ type resolver struct {
 	forecast  *idlewrite.Forecast
 	prefix    relay.Prefix // of the client's present command
 	resumable bool         // the client has sent [relay.Prefix.Resumes]
+	rounds    uint64       // that a proxy or a member has ended before the present command
+	endsRound bool         // that command is the last write of one
 }
 
 // resolveInput is resolve for a command that the client has sent itself.
 func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
 	args = r.cutPrefix(args)
+	if r.endsRound {
+		r.rounds++
+	}
+	r.endsRound = r.prefix.Fresh
 	prefix := &r.prefix
 	if r.session.Tx.Open {
 		prefix = nil // the step of EXEC takes it
@@ -64,6 +70,7 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	if r.session.Forwarded {
 		cmd.Request.MessageID, args = cutMessageID(args)
 		by, args = r.session.CutSender(args)
+		r.endsRound = r.endsRound || by.Fresh
 	}
 	cmd.Resolved, cmd.Refusal = table.Resolve(args)
 	cmd.Handler = table.Handler(cmd.Spec)
@@ -90,7 +97,10 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	req.Awaited = prefix != nil && prefix.Awaited
 	if cmd.Refusal == "" && req.Write {
 		req.OnlyCopy = by.Fresh || req.Fresh
+		req.Followed = by.First || r.resumable && prefix != nil && prefix.Seq != 0 && !prefix.Fresh
+		req.Round = r.rounds + 1
 		req.IdleKind = r.member.idleKind(req)
+		r.chooseRefusalTrial(req)
 		req.Tentative = r.expectsIdle(req, req.OnlyCopy) || r.member.wantsTrial(req, req.OnlyCopy) || r.triesAtReplica(req)
 	}
 	if req.Write {

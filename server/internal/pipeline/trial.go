@@ -53,11 +53,13 @@ var evalSpec, _ = kv.Lookup([]byte("eval"))
 // tries reports whether a request that runs here gets its trial. Behind an unanswered write it shares the fsync of that one
 // instead, unless a disk is low.
 func (e *executor) tries(req *command.Request) bool {
+	if e.triesRefusal(req) {
+		return true
+	}
 	if !req.Tentative {
 		return false
 	}
-	b := &e.batch
-	return len(b.reqs) == 0 || b.kind != writes || req.Command.LowDisk || e.member.tooFull(req) != ""
+	return !e.batch.hasWrites() || req.Command.LowDisk || e.member.tooFull(req) != ""
 }
 
 // declined returns the requests of the batch if the first one is a declined trial or a pop that has to wait, and otherwise nil. They outlast the batch.
@@ -65,7 +67,17 @@ func (b *batch) declined() []command.Request {
 	if b.reqs[0].outcome != replica.Declined {
 		return nil
 	}
-	return b.rest()
+	rest := b.rest()
+	if b.reqs[0].Refusable { // the later trials would probably be in vain too
+		withoutRefusalTrials(rest)
+	}
+	return rest
+}
+
+func withoutRefusalTrials(reqs []command.Request) {
+	for i := range reqs {
+		reqs[i].Refusable = false
+	}
 }
 
 // rest returns the remaining requests, none of which has had an effect.
@@ -75,6 +87,9 @@ func (b *batch) rest() []command.Request {
 		rest[i] = b.reqs[i].Request
 		rest[i].Encoded = b.reqs[i].given
 		rest[i].Tentative = i > 0 && rest[i].Tentative && b.member.wantsTrial(&rest[i], true) // the forecast may have changed
+	}
+	if b.followed { // some write of their round needs the log
+		withoutRefusalTrials(rest)
 	}
 	return rest
 }

@@ -19,6 +19,8 @@ type Sender struct {
 	Purpose kv.Purpose
 	// Fresh means that no other copy of the forwarded command has run, or will run.
 	Fresh bool
+	// First means the same for a command with later writes behind it.
+	First bool
 }
 
 // ByMember is the sender of a command that needs no permission.
@@ -50,6 +52,8 @@ func (s *Session) StepSender() Sender {
 func (s *Session) CutSender(args [][]byte) (by Sender, rest [][]byte) {
 	if len(args) > 1 && string(args[0]) == route.Fresh {
 		by.Fresh, args = true, args[1:]
+	} else if len(args) > 1 && string(args[0]) == route.First {
+		by.First, args = true, args[1:]
 	}
 	var client clienttag.Tag
 	if len(args) > 2 && string(args[0]) == route.ByClient {
