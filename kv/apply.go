@@ -201,7 +201,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	now, expires := s.now(), s.space.Expires+s.space.DatesSet
 	c := s.newCall(dst, now, now)
 	c.Logged = true
-	s.lowDisk.call = lowdisk.Call{}
+	s.lowDisk.outcome = lowdisk.Outcome{}
 	changes := s.stats.unsaved
 	s.start(c, cmd, a)
 	if s.pausing.ruined {

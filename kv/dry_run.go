@@ -47,7 +47,6 @@ type dryRun struct {
 	reply     []byte // only a trial that stands has appended one
 	retry     bool   // the trial must run again, when the state has what it waits for
 	sawChance bool   // a script has drawn random numbers, so the log may take another way
-	sawClock  bool   // it has read the clock, with the same effect
 }
 
 // errNeedsLog ends a dry run. No client gets it.

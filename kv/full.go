@@ -116,9 +116,9 @@ func (h *scriptHost) failsForDisk(reply []byte) bool {
 	return failedAt(reply, 0) && bytes.Contains(reply, []byte(errLowDisk))
 }
 
-// reportToLowDisk tells the account of a low disk what a logged script has done.
+// reportToLowDisk tells the allowance of a low disk what a logged script has done.
 func (h *scriptHost) reportToLowDisk() {
-	call := &storeOf(h.outer).lowDisk.call
+	call := &storeOf(h.outer).lowDisk.outcome
 	call.Growth += h.growth()
 	call.Renews = call.Renews || h.renewed && h.outer.Space.Journal.Taken == 0
 	call.Works = call.Works || h.added && h.outer.Space.Journal.Taken > 0

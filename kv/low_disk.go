@@ -15,7 +15,7 @@ import (
 // that retries fills the disk with them. So a member refuses before the log what it can foresee, in three steps:
 //
 //  1. It tries the scripts of a call up to their first permitted write, and refuses the call if the state would.
-//  2. Some refusals come after such a write. Package lowdisk counts them, and bars their scripts when they have taken too much.
+//  2. Some refusals come after such a write. They are waste, which package lowdisk bounds.
 //  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
 //     then only large ones, and at last only flush a database.
 //
@@ -23,15 +23,28 @@ import (
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
+// errSpent returns the error for a write whose source has used up its part of the allowance.
+func errSpent(effect lowdisk.Effect) string {
+	const untilFree = " until space is free"
+	writes, advice := "refused or growing calls of this script", "the script is refused"+untilFree
+	switch effect {
+	case lowdisk.Large:
+		writes, advice = "large calls of this script", "pass less than 2 KiB of arguments"+untilFree
+	case lowdisk.Pending:
+		writes, advice = "large calls of scripts that are under way", "try again"
+	case lowdisk.Idle:
+		writes, advice = "writes that change nothing", "this one is refused"+untilFree
+	case lowdisk.Postpones:
+		writes, advice = "writes that only extend a time to live", "this one is refused"+untilFree
+	case lowdisk.Untried:
+		writes, advice = "calls of this command", "free some space, or use another member"
+	default:
+	}
+	return "MISCONF a disk of the group has less than --min-free-bytes free, and " + writes + " have used up their share of it: " +
+		advice + "; diskvctl status names the member"
+}
+
 const (
-	errBarredScript = "MISCONF a disk of the group has less than --min-free-bytes free, and refused or growing calls of this script have used up their " +
-		"share of it: the script is refused until space is free; diskvctl status names the member"
-	errLargeCall = "MISCONF a disk of the group has less than --min-free-bytes free, and large calls of this script have used up their " +
-		"share of it: pass less than 2 KiB of arguments until space is free; diskvctl status names the member"
-	errIdleScript = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of scripts that change nothing have used up their " +
-		"share of it: such calls are refused until space is free; diskvctl status names the member"
-	errManyScripts = "MISCONF a disk of the group has less than --min-free-bytes free, and too many large calls of scripts are under way: " +
-		"try again when space is free; diskvctl status names the member"
 	errNoRewrites = "MISCONF a disk of the group has no space to write a changed value to a new value file: delete keys or free some space; " +
 		"diskvctl status names the member"
 	errSmallDeletion = "MISCONF a disk of the group is nearly full, and this deletion frees too little for its size: name only keys that exist, " +
@@ -78,33 +91,24 @@ func (l LogSpace) affords(size, freed int64) bool {
 }
 
 // ForgetScreened tells the store that the calls which [Store.RefuseOnLowDisk] has let pass are no longer under way.
-func (s *Store) ForgetScreened() { s.lowDisk.account.ForgetPending() }
+func (s *Store) ForgetScreened() { s.lowDisk.allowance.ForgetPending() }
 
 // LoggedBytes returns about the size of the log that this store has applied.
 func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
 
-// EndLowDisk forgets what the calls of scripts have taken of a low disk.
-func (s *Store) EndLowDisk() { s.lowDisk.account = lowdisk.Account{} }
+// EndLowDisk forgets the waste on a low disk.
+func (s *Store) EndLowDisk() { s.lowDisk.allowance = lowdisk.Allowance{} }
 
 // lowDiskWatch is what this process has seen of the log.
 type lowDiskWatch struct {
-	logged  int64
-	account lowdisk.Account
-	call    lowdisk.Call // the present one
+	logged    int64
+	allowance lowdisk.Allowance
+	outcome   lowdisk.Outcome // of the present call
 }
 
-// barsAsIdle reports whether the call of a dry run must stay out of the log as an idle one. If the outcome of a run with chance
-// decided that, a script that writes with probability p would write with p². So the past of its scripts decides.
-func (w *lowDiskWatch) barsAsIdle(scripts []lowdisk.Script, run dryRun) bool {
-	idle := run.effect == dryUnchanged
-	switch {
-	case run.sawChance:
-		return w.account.BarsIdleScripts(scripts)
-	case run.sawClock: // a barred poll still passes when a job is due, or its queue would never drain
-		return w.account.BarsIdleScripts(scripts) && idle
-	}
-	return w.account.BarsIdle() && idle
-}
+// mayBeIdle reports whether a call counts as idle after its dry run. If the outcome of a run with chance decided that, a script that writes
+// with probability p would write with p². A poll that reads the clock still passes when a job is due, or its queue would never drain.
+func (run dryRun) mayBeIdle() bool { return run.sawChance || run.effect == dryUnchanged }
 
 // framingBytes is about the size of the records around the commands of a slot.
 const framingBytes = 128
@@ -135,13 +139,12 @@ func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission))
 }
 
 func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now int64, space LogSpace) string {
-	size := int64(len(encoded))
+	size, allowance := int64(len(encoded)), &s.lowDisk.allowance
+	free := lowdisk.Space{ForWrites: space.ForWrites, ForDeletions: space.ForDeletions}
 	switch {
 	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
 		return errFull
 	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
-		return errNearlyFull
-	case size > space.ForWrites && !deletesKeys(a) && s.lowDisk.account.BarsExempt(len(encoded), space.ForDeletions-space.ForWrites):
 		return errNearlyFull
 	case size > space.ForWrites && deletesKeys(a) && !s.flushesKeys(cmd.DB, a) && !space.affords(size, s.deletedBytes(cmd, a)):
 		return errSmallDeletion
@@ -149,7 +152,9 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 		return errNoRewrites
 	}
 	if size > space.ForWrites && !deletesKeys(a) {
-		s.lowDisk.account.ChargeExempt(len(encoded))
+		if admitted := allowance.Admit(lowdisk.Source{Effect: lowdisk.Exempt}, len(encoded), free); !admitted {
+			return errNearlyFull
+		}
 	}
 	if !cmd.LowDisk {
 		return ""
@@ -161,28 +166,30 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 	switch {
 	case s.shortages(cmd, a).lowDisk && foreseen == dryChanges:
 		return errLowDisk
-	case s.lowDisk.account.BarsRenewals() && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
+	case allowance.IsSpent(lowdisk.Source{Effect: lowdisk.Overwrites}, free) && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
 		return errLowDisk
 	case !a.mayGrow:
 		return ""
 	}
-	account, scripts := &s.lowDisk.account, s.scriptsOf(cmd, a)
-	account.Measure(space.ForWrites, s.space.Bytes)
-	if account.Bars(scripts, len(encoded), space.ForWrites) {
-		return errBarredScript
-	}
-	if account.BarsLarge(scripts, len(encoded), space.ForWrites, s.declaredBytes(cmd, a)) {
-		return errLargeCall
+	return s.refuseCall(&lowdisk.Call{Scripts: s.scriptsOf(cmd, a), Bytes: len(encoded), Held: s.declaredBytes(cmd, a)}, a, now, free)
+}
+
+// refuseCall is refuseOnLowDisk for the decoded call of scripts.
+func (s *Store) refuseCall(call *lowdisk.Call, a *admission, now int64, free lowdisk.Space) string {
+	allowance := &s.lowDisk.allowance
+	allowance.Measure(free.ForWrites, s.space.Bytes)
+	if spent := allowance.Judge(call, free); spent != lowdisk.None {
+		return errSpent(spent)
 	}
 	run := s.runLeadingScripts(now, a)
 	if run.effect == dryRefused && !run.sawChance {
 		return errLowDisk
 	}
-	if s.lowDisk.barsAsIdle(scripts, run) {
-		return errIdleScript
+	if run.mayBeIdle() && allowance.BarsIdle(call) {
+		return errSpent(lowdisk.Idle)
 	}
-	if !account.Admit(scripts, len(encoded)) {
-		return errManyScripts
+	if admitted := allowance.AdmitCall(call); !admitted {
+		return errSpent(lowdisk.Pending)
 	}
 	return ""
 }
@@ -309,13 +316,12 @@ func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script)
 func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte, changed bool) {
 	if !a.mayGrow {
 		if _, renewal := renewedValue(a.spec, cmd.Args); renewal {
-			s.lowDisk.account.ChargeRenewal(cmd.Size())
+			s.lowDisk.allowance.Charge(lowdisk.Source{Effect: lowdisk.Overwrites}, int64(cmd.Size()))
 		}
 		return
 	}
-	call := s.lowDisk.call
-	call.Bytes = cmd.Size()
-	call.Idle = !changed
-	call.Refused = call.Refused || refusedForDisk(reply)
-	s.lowDisk.account.Charge(s.scriptsOf(cmd, a), call)
+	outcome := s.lowDisk.outcome
+	outcome.Idle = !changed
+	outcome.Refused = outcome.Refused || refusedForDisk(reply)
+	s.lowDisk.allowance.ChargeCall(&lowdisk.Call{Scripts: s.scriptsOf(cmd, a), Bytes: cmd.Size()}, outcome)
 }

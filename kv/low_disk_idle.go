@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/lowdisk"
 	"diskv/shard"
 )
 
@@ -16,20 +17,11 @@ import (
 //
 //  1. It runs each write on its own state, and undoes it. One that has an effect goes to the log, with the others of its pipeline.
 //  2. An idle one gets a trial, which is a linearizable query with the stamp [Command.LowDisk]. A change is undone, and ends it.
-//  3. Some idle writes need the log all the same, such as an operation of a session. They have a share, and are refused beyond it.
+//  3. Some idle writes need the log all the same, such as an operation of a session. They are waste, which package lowdisk bounds.
 //
-// A write that only puts off deadlines can be repeated for ever too, such as the EXPIRE of a sliding session. It has a share of its own.
+// A write that only puts off deadlines can be repeated for ever too, such as the EXPIRE of a sliding session. It is waste as well.
 //
 // Only changes of keys are undone outside the log. Any other write counts as idle, unless it flushes keys or is one of diskv's own.
-
-const (
-	errIdleWrite = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that change nothing have used up their " +
-		"share of it: this one is refused until space is free; diskvctl status names the member"
-	errPostponement = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that only extend a time to live have used up " +
-		"their share of it: this one is refused until space is free; diskvctl status names the member"
-	errRepeatedCommand = "MISCONF a disk of the group has less than --min-free-bytes free, and calls of this command have used up their " +
-		"share of it at this member: free some space, or use another member; diskvctl status names the member"
-)
 
 // undoableWrites change only keys.
 var undoableWrites = func() map[*Spec]bool {
@@ -93,55 +85,54 @@ func (s *Store) foresee(now int64, a *admission) dryEffect {
 
 // MayBeIdle reports whether an encoded write may change nothing, so that a low disk should not take it unchecked. That is false
 // for a single script. As with [Store.RefuseOnLowDisk], now is the log time in ns, and no other command may be under way.
-func (s *Store) MayBeIdle(encoded []byte, now int64) (mayBeIdle bool) {
-	s.examineWrite(encoded, func(cmd *Command, a *admission) {
-		if !s.isJudgedAsIdle(cmd, a) {
-			return
-		}
-		a.dropMessages()
-		if a.isUndoable() {
-			foreseen := s.foresee(now, a)
-			mayBeIdle = foreseen != dryChanges
-		} else {
-			mayBeIdle = s.untriedPart(cmd, a) != nil
-		}
-	})
-	return mayBeIdle
+func (s *Store) MayBeIdle(encoded []byte, now int64) bool {
+	from, inDoubt := s.wasteOf(encoded, now)
+	return from.Effect != lowdisk.None || inDoubt
 }
 
-// AdmitIdle counts such a write that is about to enter the log, if it is still idle. It returns the error for one beyond its share, or "".
+// AdmitIdle charges such a write that is about to enter the log. It returns the error for one whose source is spent, or "".
 // A write that no trial can foresee always passes, because it may delete.
 func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
-	account := &s.lowDisk.account
+	from, _ := s.wasteOf(encoded, now)
+	if from.Effect == lowdisk.None {
+		return ""
+	}
+	if admitted := s.lowDisk.allowance.Admit(from, len(encoded), lowdisk.Space{}); !admitted {
+		return errSpent(from.Effect)
+	}
+	return ""
+}
+
+// wasteOf examines an encoded write, and returns the source to which its bytes count. inDoubt means that its dry run has not ended.
+func (s *Store) wasteOf(encoded []byte, now int64) (from lowdisk.Source, inDoubt bool) {
 	s.examineWrite(encoded, func(cmd *Command, a *admission) {
 		if !s.isJudgedAsIdle(cmd, a) {
 			return
 		}
 		a.dropMessages()
-		foreseen := dryUnknown
-		if a.isUndoable() {
-			foreseen = s.foresee(now, a)
+		if untried := s.untriedPart(cmd, a); untried != nil {
+			from = lowdisk.Source{Name: untried.Name, Effect: lowdisk.Untried}
+			if loadsProgram(untried) { // a low disk takes only those that the group has, and a worker's short ones
+				from.Effect = lowdisk.Idle
+			}
+			return
 		}
-		untried := s.untriedPart(cmd, a)
-		switch {
-		case foreseen == dryUnchanged, untried != nil && loadsProgram(untried):
-			if admitted := account.AdmitIdleWrite(len(encoded)); !admitted {
-				refusal = errIdleWrite
-			}
-		case foreseen == dryPostpones:
-			if admitted := account.AdmitPostponement(len(encoded)); !admitted {
-				refusal = errPostponement
-			}
-		case untried != nil:
-			if admitted := account.AdmitUntried(untried.Name, len(encoded)); !admitted {
-				refusal = errRepeatedCommand
-			}
+		if !a.isUndoable() {
+			return
+		}
+		switch foreseen := s.foresee(now, a); foreseen {
+		case dryUnchanged:
+			from = lowdisk.Source{Name: a.spec.Name, Effect: lowdisk.Idle}
+		case dryPostpones:
+			from = lowdisk.Source{Name: a.spec.Name, Effect: lowdisk.Postpones}
+		default:
+			inDoubt = foreseen != dryChanges
 		}
 	})
-	return refusal
+	return from, inDoubt
 }
 
-// isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway need no share.
+// isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway waste nothing.
 func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
 	if !s.has(release.StampedLowDisk) || !a.write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
 		return false

@@ -146,7 +146,7 @@ const lookAheadRuns, lookAheadWork = 64, 4 << 20
 // lookAhead repeats a script that is about to be undone, so that the counter meets the channels of its next runs. Workers that pop
 // their channels from one queue would otherwise each return with the count of a channel that another one has just taken.
 func (s *Store) lookAhead(c *command.Call, spec *Spec) {
-	start, end, charged := len(c.Out), s.budget.Used()+lookAheadWork, s.lowDisk.call
+	start, end, charged := len(c.Out), s.budget.Used()+lookAheadWork, s.lowDisk.outcome
 	s.trial.holding = true // no monitor or statistic sees these runs
 	s.counting.deferring = true
 	changes := 0
@@ -156,7 +156,7 @@ func (s *Store) lookAhead(c *command.Call, spec *Spec) {
 		c.Out = c.Out[:start]
 	}
 	s.dropEffects()
-	s.lowDisk.call = charged
+	s.lowDisk.outcome = charged
 }
 
 // MayPublish reports whether the command, or a part of the transaction, can publish through the log.

@@ -234,7 +234,6 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
-	h.inner.ShowsTime = false
 	h.inner.Trial = s.trial.running && endsOwnTrial[a.spec]
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
@@ -245,9 +244,6 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
 		h.outer.Spend(h.outer.Budget.Used() - before) // it has waited for memory as long again
-	}
-	if h.inner.ShowsTime && s.trial.running {
-		s.trial.result.sawClock = true
 	}
 	h.screenOutcome(&a, h.inner.Out[len(dst):], changed)
 	h.recordError(h.inner.Out, len(dst))

@@ -144,7 +144,6 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
 	case a.spec.Name == "time" && t.purpose == forRefusal:
-		t.result.sawClock = true
 		return true
 	case a.spec.Name == "time" && t.refusals.on:
 		t.refusals.readTime = true

@@ -154,9 +154,9 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 	return d.store.RefuseOnLowDisk(p.Command.Append(nil), now, left)
 }
 
-// MayBeIdle is [kv.Store.MayBeIdle] for a write of this member's own client, while a disk is low. A nearly full disk has stricter rules.
+// MayBeIdle is [kv.Store.MayBeIdle] for a write of this member's own client, while a disk is low.
 func (d *Dispatcher) MayBeIdle(command []byte) bool {
-	if d.NoRoom == "" || !d.hasStore() || int64(len(command)) > d.space.left().ForWrites {
+	if !d.examinesIdle(command) {
 		return false
 	}
 	now, _ := d.replica.LeaderTime()

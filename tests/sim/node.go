@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
+	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/loop"
@@ -411,12 +412,14 @@ func (n *node) request(a *attempt) bool {
 		}
 		n.track(a)
 		here, command := a.client.stays && r.Serves(), a.op.encode(a.phase)
-		switch _, low := n.loop.LowDisk(); {
+		_, low := n.loop.LowDisk()
+		refused := low && !a.reads() && n.judge(command) == diskspace.Refuse
+		switch {
 		case a.reads() && here:
 			r.ReadHere(a, command, &replica.Allowance{Bytes: 1, Local: true})
 		case a.reads():
 			r.ReadWithin(a, command, &replica.Allowance{Bytes: 1, Local: true})
-		case low && n.led:
+		case refused || low && n.led:
 			n.w.mark("write refused for low disks")
 			n.sendAnswer(a, answer{outcome: replica.Overloaded})
 		case here:

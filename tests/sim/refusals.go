@@ -3,6 +3,8 @@ package sim
 import (
 	"time"
 
+	"diskv/internal/state/diskspace"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -55,4 +57,23 @@ func (c *checker) refusedEarly(m *machine, query []byte) {
 			c.w.fail("member %d refuses %v before it has applied %v", m.node.id, op, earlier.op)
 		}
 	}
+}
+
+// judge returns the verdict of a member with a low disk on a write that can neither have a trial nor wait. Its dry runs must leave no trace.
+func (n *node) judge(command []byte) diskspace.Verdict {
+	m, d := n.machine(), n.loop.Dispatcher()
+	p, ok := kv.PrepareEncoded(command)
+	if !ok || m.store == nil {
+		return diskspace.Log
+	}
+	before := m.extent()
+	verdict, _ := d.Judge(diskspace.Write{Command: command, IsPlain: p.Spec != nil && !p.Spec.RunsScript()})
+	n.w.mark("write judged on a low disk")
+	if verdict == diskspace.Try || verdict == diskspace.Wait {
+		n.w.fail("member %v puts off a write that needs a final verdict", n)
+	}
+	if after := m.extent(); after != before {
+		n.w.fail("a verdict of member %v changes its state from %+v to %+v", n, before, after)
+	}
+	return verdict
 }

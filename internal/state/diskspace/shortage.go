@@ -1,4 +1,4 @@
-// Package diskspace has the terms in which a data directory and its replica talk about the space on their disk.
+// Package diskspace has the terms in which a data directory, its replica and its server talk about the space on their disk.
 package diskspace
 
 import (

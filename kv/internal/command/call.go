@@ -79,7 +79,6 @@ type Call struct {
 	Log, Now   int64
 	NowIsBound bool // Now is only an upper bound; see [Call.Present]
 	MustRetry  bool // the answer depends on a key that expires between Log and Now, or that waiters must get first
-	ShowsTime  bool // the reply depends on Now; see [Call.Present]
 	MaxValue   int
 	Databases  int          // the command may name databases below this number
 	Budget     *work.Budget // nil during a check
@@ -272,7 +271,6 @@ func (c *Call) Alive(expiry int64) bool {
 // Present returns Now for a reply that shows the time. If that is only an upper bound, it marks the answer as open.
 func (c *Call) Present() int64 {
 	c.MustRetry = c.MustRetry || c.NowIsBound
-	c.ShowsTime = true
 	return c.Now
 }
 

@@ -8,8 +8,7 @@ import (
 	"diskv/server/internal/command"
 )
 
-// A command that the leader refuses after its member has numbered it still takes an entry of the log. So the client's own member
-// shows a write to the dispatcher while a disk is low, as the leader does with the writes of other members.
+// While a disk is low, the dispatcher judges each write before it is numbered; see server/dispatch/judge.go.
 
 // needsScreening reports whether the dispatcher must see a request first. Pollers call it.
 func (m *Member) needsScreening(req *command.Request) bool {
@@ -23,29 +22,16 @@ func (m *Member) needsScreening(req *command.Request) bool {
 // maxPacing bounds the time for which a write waits for the space that a cleaning or a snapshot frees.
 const maxPacing = 5 * time.Second
 
-// screen returns the error for such a request, or "". If patient is set, it may ask for a later attempt instead.
-func (m *Member) screen(req *command.Request, patient bool) (refusal string, waits bool) {
-	encoded := req.Command.Append(nil)
-	var tried []byte // only a write with the stamp runs in the check
-	if req.Command.LowDisk {
-		tried = encoded
+// judge asks the dispatcher about such a request. w describes its circumstances.
+func (m *Member) judge(req *command.Request, w diskspace.Write) (verdict diskspace.Verdict, refusal string) {
+	w.Command = req.Command.Append(nil)
+	w.RunsScript = req.MayNeedNoSpace()
+	var decisive []byte // a dry run has the last word on this write
+	if req.Command.LowDisk || w.IsPlain && !w.MayTry && !w.IsBehind {
+		decisive = w.Command
 	}
-	m.withValues(tried, func() {
-		if patient {
-			waits = m.Dispatcher.Paces(encoded, req.MayNeedNoSpace())
-		}
-		if waits {
-			return
-		}
-		if _, reply := m.Dispatcher.Screen(encoded); reply != nil {
-			refusal = command.ErrorText(reply)
-		}
-		waits = patient && refusal == diskspace.NearlyFull && m.Dispatcher.ExpectsSpace()
-	})
-	if waits {
-		return "", true
-	}
-	return refusal, false
+	m.withValues(decisive, func() { verdict, refusal = m.Dispatcher.Judge(w) })
+	return verdict, refusal
 }
 
 // maxValueWait bounds the time for which the check of a write waits for its values. Without them, most writes pass.
@@ -75,39 +61,42 @@ func (e *executor) executeScreened(req *command.Request) {
 	if req.Command.LowDisk {
 		e.finishBatch() // its scripts must see the earlier writes
 	}
-	if e.member.mayBeIdle(req) {
-		e.executeIdle(req)
-		return
-	}
-	e.executeUnlessRefused(req)
-}
-
-// mayBeIdle reports whether a write may change nothing in this member's present state.
-func (m *Member) mayBeIdle(req *command.Request) (idle bool) {
-	if req.Spec == nil || req.Spec.RunsScript() { // a script has had its trial
-		return false
-	}
-	encoded := req.Command.Append(nil)
-	_ = m.Node.DoBetweenCommands(func(*replica.Replica) { idle = m.Dispatcher.MayBeIdle(encoded) })
-	return idle
-}
-
-// executeIdle keeps such a write out of the log. Its trial is a linearizable read, so an outdated state here only costs time.
-// If no trial can answer it, it needs a share of the disk.
-func (e *executor) executeIdle(req *command.Request) {
-	e.finishBatch() // the earlier writes may give it something to change
-	if e.member.mayTryIdle(req) {
+	switch verdict, refusal := e.awaitVerdict(req); verdict {
+	case diskspace.Try: // a trial is a linearizable read, so an outdated state has only cost time
+		e.finishBatch()
 		markForTrial(req)
 		e.execute(req, lowDisk)
-		return
-	}
-	encoded, refusal := req.Command.Append(nil), ""
-	e.member.withValues(encoded, func() { refusal = e.member.Dispatcher.AdmitIdle(encoded) })
-	if refusal != "" {
+	case diskspace.Log:
+		e.execute(req, lowDisk)
+	default:
 		e.reject(req, refusal)
-		return
 	}
-	e.executeUnlessRefused(req)
+}
+
+// awaitVerdict asks the dispatcher until the verdict is not to wait.
+func (e *executor) awaitVerdict(req *command.Request) (verdict diskspace.Verdict, refusal string) {
+	w := diskspace.Write{
+		IsPlain: req.Spec != nil && !req.Spec.RunsScript(), MayTry: e.member.mayTryIdle(req), IsBehind: len(e.batch.reqs) > 0, IsPatient: true,
+	}
+	ask := func() (isFinal bool) {
+		verdict, refusal = e.member.judge(req, w)
+		return verdict != diskspace.Wait
+	}
+	isFinal := ask()
+	if !isFinal && w.IsBehind {
+		e.finishBatch()
+		w.IsBehind = false
+		isFinal = ask()
+	}
+	if !isFinal {
+		e.replies.AwaitWork(maxPacing, ask)
+		e.out.LockWriter()
+	}
+	if verdict == diskspace.Wait {
+		w.IsPatient = false
+		ask()
+	}
+	return verdict, refusal
 }
 
 // mayTryIdle reports whether such a write may still have a trial. See [Member.wantsTrial] for sessions.
@@ -129,33 +118,12 @@ func markForTrial(req *command.Request) {
 	}
 }
 
-// executeUnlessRefused sends a write to the log, unless the dispatcher refuses it.
-func (e *executor) executeUnlessRefused(req *command.Request) {
-	refusal, waits := e.member.screen(req, true)
-	if waits {
-		e.finishBatch()
-		e.replies.AwaitWork(maxPacing, func() bool {
-			refusal, waits = e.member.screen(req, true)
-			return !waits
-		})
-		e.out.LockWriter()
-	}
-	if waits {
-		refusal, _ = e.member.screen(req, false)
-	}
-	if refusal == "" {
-		e.execute(req, lowDisk)
-		return
-	}
-	e.reject(req, refusal)
-}
-
-// screen is [executor.executeUnlessRefused] for a blocking command, and returns its error or "".
+// screen is [executor.awaitVerdict] for a blocking command, and returns its error or "".
 func (b *blockingCall) screen() string {
 	const pause = 20 * time.Millisecond
 	for end := time.Now().Add(maxPacing); ; time.Sleep(pause) {
 		patient := time.Now().Before(end) && b.ctx.Err() == nil
-		if refusal, waits := b.member.screen(&b.req.Request, patient); !waits {
+		if verdict, refusal := b.member.judge(&b.req.Request, diskspace.Write{IsPatient: patient}); verdict != diskspace.Wait {
 			return refusal
 		}
 	}
