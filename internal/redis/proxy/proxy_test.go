@@ -375,6 +375,20 @@ func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
 	c.answer("DISKV.OP.FRESH ~1~. . EVAL b", ":2")
 }
 
+func TestAfterARefusalForMemoryNoReadGoesThroughTheLog(t *testing.T) {
+	const full = "-OOM command not allowed when used memory > 'maxmemory'."
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR k")
+	c.greet()
+	c.seed("1")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", full)
+	c.say("INCR k", "GET k", "INCR k", "GET k", "INCR k", "GET k", "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~. . INCR k; GET k", full, ":0")
+	c.answer("DISKV.OP.FRESH ~1~. . INCR k; GET k", ":1", ":1")
+	c.answer("DISKV.OP ~1~. . INCR k; DISKV.OP ~1~. . GET k; DISKV.OP.FRESH ~1~. . INCR k", ":2", ":2", ":3")
+}
+
 func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
 	s := newScript(t)
 	c := talk{s.Open(), s}

@@ -190,6 +190,11 @@ func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
 	return reply
 }
 
+// refusesForMemory reports whether full memory has refused a write, a script or a transaction.
+func refusesForMemory(reply []byte) bool {
+	return isError(reply) && bytes.Contains(reply, []byte("OOM command not allowed"))
+}
+
 // refusesSession reports whether the group no longer takes the session of an operation.
 func refusesSession(reply []byte) bool {
 	switch relay.Code(reply) {
