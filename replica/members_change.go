@@ -215,8 +215,11 @@ func (r *Replica) HandOver() error {
 
 // TransferLeadershipAmong is [Replica.TransferLeadership] with one of some members as the successor.
 func (r *Replica) TransferLeadershipAmong(successors paxos.Members) bool {
+	if !r.leading {
+		return false
+	}
 	others := r.Members().Voters &^ successors
-	return r.leading && r.core.TransferLeadership(slices.Collect(others.All())...)
+	return r.core.TransferLeadership(slices.Collect(others.All())...)
 }
 
 // unfit returns the other members that have a wrong state or a low disk, or cannot write the archive.

@@ -12,11 +12,13 @@ import (
 // Judge decides on such a write, and counts it if it may go to the log. refusal is the text of the error for [diskspace.Refuse].
 func (d *Dispatcher) Judge(w diskspace.Write) (_ diskspace.Verdict, refusal string) {
 	mayAvoidLog := w.MayTry || w.IsBehind // the earlier writes may give it something to change
-	if w.IsPlain && mayAvoidLog && d.MayBeIdle(w.Command) {
-		if w.MayTry {
+	if w.IsPlain && mayAvoidLog {
+		switch mayBeIdle := d.MayBeIdle(w.Command); {
+		case mayBeIdle && w.MayTry:
 			return diskspace.Try, ""
+		case mayBeIdle:
+			return diskspace.Wait, ""
 		}
-		return diskspace.Wait, ""
 	}
 	if w.IsPatient {
 		if waits := d.Paces(w.Command, w.RunsScript); waits {

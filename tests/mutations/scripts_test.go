@@ -37,7 +37,7 @@ var ofScripts = []mutation{
 		"s.space.Effects = effects", "if !MUTANT { s.space.Effects = effects }",
 		"kv", "TestTrialsOnALowDiskLeaveNoTrace"},
 	{"a low disk logs writes that change nothing", "server/dispatch/judge.go",
-		"if w.IsPlain && mayAvoidLog &&", "if !MUTANT && w.IsPlain && mayAvoidLog &&",
+		"if w.IsPlain && mayAvoidLog {", "if !MUTANT && w.IsPlain && mayAvoidLog {",
 		"server", "TestWritesThatChangeNothingTakeNoSlotsOfALowDisk"},
 	{"the draw of a trial decides on a refusal", "kv/low_disk.go",
 		"return run.sawChance ||", "return run.sawChance && !MUTANT ||",
