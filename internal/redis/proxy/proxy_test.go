@@ -358,6 +358,12 @@ func TestAProxyLeavesALowDiskForAMemberWithSpace(t *testing.T) {
 	moves := s.Members().Moves
 	s.pass(time.Minute)
 	require.Equal(t, moves, s.Members().Moves)
+
+	s.disks["a"] = "ok"
+	s.pass(20 * time.Second)
+	require.Equal(t, "c", s.Members().Current(), "the disk may soon be low again")
+	s.pass(20 * time.Second)
+	require.Equal(t, "a", s.Members().Current())
 }
 
 func TestOnALowDiskNoReadGoesThroughTheLog(t *testing.T) {
