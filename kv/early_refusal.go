@@ -81,5 +81,6 @@ func (s *Store) refusalBeforeRun(cmd *Command, a *admission) string {
 
 // needsLogForTime reports whether a trial has read the clock, and has ended with another reply than a refusal.
 func (r *earlyRefusals) needsLogForTime(reply []byte) bool {
-	return r.readTime && !(r.given && failedAt(reply, 0))
+	isRefusal := r.given && failedAt(reply, 0)
+	return r.readTime && !isRefusal
 }

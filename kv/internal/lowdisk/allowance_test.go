@@ -19,7 +19,7 @@ func newScript(name string, bytes int) *Call {
 
 // untilBarred charges a call until it is barred, and returns the number of calls.
 func untilBarred(a *Allowance, c *Call, o Outcome) (calls int) {
-	for ; calls < 100_000 && a.Judge(c, space) == None && !(o.Idle && a.BarsIdle(c)); calls++ {
+	for ; calls < 100_000 && a.Judge(c, space) == None && (!o.Idle || !a.BarsIdle(c)); calls++ {
 		a.ChargeCall(c, o)
 	}
 	return calls
