@@ -130,6 +130,9 @@ func (e *executor) elsewhere(req *command.Request, d route.Destination) {
 // reject answers a request with an error, after the requests before it.
 func (e *executor) reject(req *command.Request, refusal string) {
 	e.conn.DelayPolling()
+	if req.Followed { // the rest of its round is not known yet
+		e.logFollowed(req)
+	}
 	e.settle()
 	e.replies.refuse(req, refusal)
 }
