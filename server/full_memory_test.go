@@ -98,9 +98,11 @@ func TestPipelinesOfAFullGroupShareTheirSlots(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := startFullGroup(t)
-		require.Equal(t, "OK", g.admin.do("CONFIG SET maxmemory 1"))
-		work := callAny(g.admin) + "RPOPLPUSH jobs active"
-		for _, lines := range [][]string{{work}, {work, "SET k v"}, {"SET k v", "LPOP jobs"}} {
+		// The queue is small, because pops from large values on disk need further slots.
+		require.Equal(t, []string{"OK", "400", "OK"},
+			g.admin.pipeline("CONFIG SET maxmemory 0", "RPUSH queue"+strings.Repeat(" j", 400), "CONFIG SET maxmemory 1"))
+		work := callAny(g.admin) + "RPOPLPUSH queue active"
+		for _, lines := range [][]string{{work}, {work, "SET k v"}, {"SET k v", "LPOP queue"}} {
 			slots := g.slotsOf(t, func() {
 				for i, reply := range g.admin.pipeline(slices.Repeat(lines, 100)...) {
 					require.Equal(t, lines[i%len(lines)] == "SET k v", strings.HasPrefix(reply, "-OOM "), reply)
