@@ -22,11 +22,12 @@ func TestAWriteThatItsClientGivesUpInAnOutageNeverRuns(t *testing.T) {
 		linger time.Duration
 		exists string
 	}{
-		"a timeout":                   {[]string{"INCR k\r\n"}, time.Second, "0"},
-		"a timeout behind a read":     {[]string{"GET k\r\nINCR k\r\n"}, time.Second, "0"},
-		"a timeout of a large write":  {[]string{upload}, time.Second, "0"},
-		"a client that wants nothing": {[]string{"INCR k\r\n"}, 0, "1"},
-		"one that sends to its end":   {slices.Repeat([]string{"INCR k\r\n"}, 8), 0, "1"},
+		"a timeout":                    {[]string{"INCR k\r\n"}, time.Second, "0"},
+		"a timeout behind a read":      {[]string{"GET k\r\nINCR k\r\n"}, time.Second, "0"},
+		"a timeout of a large write":   {[]string{upload}, time.Second, "0"},
+		"a timeout of a long pipeline": {[]string{strings.Repeat("INCR k\r\n", 100_000)}, time.Second, "0"},
+		"a client that wants nothing":  {[]string{"INCR k\r\n"}, 0, "1"},
+		"one that sends to its end":    {slices.Repeat([]string{"INCR k\r\n"}, 8), 0, "1"},
 	} {
 		bubble.Run(t, name, func(t *testing.T) {
 			g := startGroup(t, 3, forwarding)

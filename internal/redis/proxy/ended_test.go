@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -74,4 +75,15 @@ func TestAWriteWithAnUnknownResultIsRevokedBeforeNewerOnes(t *testing.T) {
 	first.greet()
 	first.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", ":0")
 	later.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestALongPipelineIsReadToItsEndInAnOutage(t *testing.T) {
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	for range 2000 {
+		c.Receive([]byte("SET k " + strings.Repeat("v", 1100) + "\r\n"))
+	}
+	require.False(t, c.AdmitInput())
+	c.s.setAll("no")
+	require.True(t, c.AdmitInput())
 }

@@ -198,7 +198,8 @@ func (c *Conn) blocked() bool { return len(c.queue) > 0 && c.queue[0].traits.Blo
 
 // AdmitInput decides whether the driver may read from the application now. If not, the connection changes when it should ask again.
 func (c *Conn) AdmitInput() bool {
-	if c.queueBytes >= maxQueue && !c.congested() && !c.blocked() || c.pinned && len(c.link.requests) >= maxQueue {
+	mayEnd := c.blocked() || c.isFailing() || c.isPaused() // the end of the input matters then, and arrives only behind all of it
+	if c.queueBytes >= maxQueue && !c.congested() && !mayEnd || c.pinned && len(c.link.requests) >= maxQueue {
 		c.usage.refused = true
 		return false
 	}

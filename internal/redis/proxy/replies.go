@@ -53,6 +53,10 @@ func (c *Conn) takePush(push []byte) {
 		c.takeTicket(first, rest)
 		return
 	}
+	if string(stringOf(first)) == "invalidate" && !bytes.Equal(push, invalidateAll) {
+		c.invalidate(push)
+		return
+	}
 	if isMessage(stringOf(first), rest) {
 		c.takeMessage(push)
 		return

@@ -33,7 +33,7 @@ func TestAKeptReplyEmptiesTheCacheOfItsClient(t *testing.T) {
 	c.answer("HELLO 3 SETNAME ; CLIENT TRACKING ON OPTIN", "+OK", "+OK")
 	c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE", "$4\r\n:1\r\n\r\n")
 	c.hears(":1 " + dropCache)
-	for _, want := range []string{"_ " + dropCache, "_"} { // the first may have been parted from its CLIENT CACHING
+	for _, want := range []string{`_ >2 \$10 invalidate \*1 \$1 k ` + dropCache, "_"} { // the first may have been parted from its CLIENT CACHING
 		c.say("GET k")
 		c.answer("GET k", "_")
 		c.hears(want)
@@ -59,4 +59,21 @@ func TestTrackingThatCannotMoveClosesButReturnsItsJob(t *testing.T) {
 		c.answer("DISKV.OP ~1~1 1 DISKV.REVOKE REFUND", ":1")
 		require.EqualValues(t, 1, c.s.Status().Refunds, mode)
 	}
+}
+
+func TestAnEmptiedCacheAlsoLosesTheKeysOfUnansweredReads(t *testing.T) {
+	const dropsK, dropsLate = `>2 \$10 invalidate \*1 \$1 k`, `>2 \$10 invalidate \*1 \$4 late`
+	c := tracking(t, "3", "")
+	c.say("GET k")
+	c.answer("GET k")
+	c.cut()
+	c.hears(dropsK + " " + dropCache)
+	c.greet()
+	c.answer("HELLO 3 SETNAME ; CLIENT TRACKING ON", "+OK", "+OK")
+	c.answer("GET k", "_", ">2\r\n$10\r\ninvalidate\r\n*1\r\n$4\r\nlate")
+	c.hears("_ " + dropCache + " " + dropsLate)
+	c.s.pass(300 * time.Millisecond)
+	c.hears(dropsK + " " + dropsLate)
+	c.s.pass(2 * time.Second)
+	c.hears("")
 }

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/atomicptr"
 	"diskv/internal/redis/relay"
 	"diskv/server/transport"
 )
@@ -36,8 +37,20 @@ func (p *Pool) NoteOutage(now time.Duration) (next time.Duration) {
 	return p.markAt
 }
 
+// Outage returns a channel that closes at the next look during an outage.
+func (p *Pool) Outage() <-chan struct{} { return *atomicptr.Load(&p.nextLook) }
+
+// WatchEndInOutage reads ahead until stop is called. The end of a long pipeline arrives only behind all its bytes.
+func (in *Input) WatchEndInOutage() (stop func()) {
+	if in.watching || in.conn.service.Traits().Member {
+		return func() {}
+	}
+	return in.WatchEndOrThrottle(func() {})
+}
+
 // markWaiting marks the clients that have waited for long.
 func (p *Pool) markWaiting() {
+	close(*atomicptr.Swap(&p.nextLook, new(make(chan struct{}))))
 	for _, c := range p.all() {
 		if t := c.service.Traits(); c.awaitsInput() || t.Waiting || t.Member || c.Gone() {
 			continue

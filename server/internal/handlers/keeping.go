@@ -18,12 +18,12 @@ type keeping struct{ mu iolock.Mutex }
 // begin returns when all members that answer keep their messages, and this one knows their sources. So the subscriber can
 // resume from its confirmation on.
 func (k *keeping) begin(m *Member) {
-	if !m.Broker.CouldKeep() {
+	if !m.Broker.MustAsk() {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !m.Broker.CouldKeep() {
+	if !m.Broker.MustAsk() {
 		return
 	}
 	for _, reply := range m.Router.AskSiblings(keepCommand) {
@@ -31,7 +31,7 @@ func (k *keeping) begin(m *Member) {
 			m.Broker.Announced(id)
 		}
 	}
-	m.Broker.Keep()
+	m.Broker.Asked()
 }
 
 // Announcer returns the function for [pubsub.Broker.OnAnnouncement].

@@ -52,6 +52,9 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 		"roster", m.roster(),
 		"disk", disk,
 	}
+	if left, _ := m.Pipelines.PauseLeft(m.Node.Uptime()); left > 0 {
+		fields = append(fields, "paused", "yes")
+	}
 	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }
 

@@ -276,8 +276,11 @@ func (e *executor) awaitBatch() bool {
 	if !e.member.Node.Post(e.submit[:]...) {
 		return false
 	}
-	for {
+	for outage := e.member.Pool.Outage(); ; {
 		select {
+		case <-outage:
+			outage = nil
+			defer e.conn.In.WatchEndInOutage()()
 		case <-e.batch.done:
 			return true
 		case <-e.member.Node.Done():

@@ -16,6 +16,7 @@ import (
 type keeper struct {
 	enabled atomic.Bool   // the group can resume subscribers
 	keeps   atomic.Bool   // it does now
+	asks    atomic.Bool   // it has asked the other members for that within the last tick or two
 	joined  chan struct{} // capacity 1; has an element when another member may have started
 
 	memory   *mempool.Pool
@@ -73,6 +74,7 @@ func (k *keeper) tick() {
 	k.ring.Tick(k.limit())
 	k.account()
 	k.keeps.Store(k.ring.Keeps())
+	k.asks.Store(len(k.followers) > 0)
 	if len(k.followers) > 0 {
 		k.want()
 	}

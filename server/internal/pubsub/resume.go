@@ -32,8 +32,14 @@ func (b *Broker) Keep() resume.ID {
 	return b.keeper.ring.Own()
 }
 
-// CouldKeep reports whether the group can resume subscribers, but this member keeps no messages now. It never blocks.
-func (b *Broker) CouldKeep() bool { return b.keeper.enabled.Load() && !b.keeper.keeps.Load() }
+// MustAsk reports whether the group can resume subscribers, but the other members may keep no messages for this one. It never blocks.
+func (b *Broker) MustAsk() bool { return b.keeper.enabled.Load() && !b.keeper.asks.Load() }
+
+// Asked is [Broker.Keep] after the other members have been asked for it.
+func (b *Broker) Asked() {
+	b.Keep()
+	b.keeper.asks.Store(true)
+}
 
 // Listens reports whether this member has subscribers, or keeps messages for those of another one. It never blocks.
 func (b *Broker) Listens() bool { return b.bytes.Load() > 0 || b.keeper.keeps.Load() }

@@ -522,3 +522,22 @@ func TestManyWritersShareTheSessions(t *testing.T) {
 		require.LessOrEqual(r.t, admin.number("INFO everything", "sessions"), 1024)
 	})
 }
+
+func TestAWriteThatItsClientGivesUpInAPauseNeverRuns(t *testing.T) {
+	virtual(t)
+	for _, mode := range []string{"WRITE", "ALL"} {
+		t.Run(mode, func(t *testing.T) {
+			scenario(t, 3, func(r *rig, admin *app) {
+				a := r.connect()
+				a.check("INCR n", ":1")
+				admin.check("CLIENT PAUSE 3000 "+mode, "+OK")
+				a.send("MULTI; INCR n; EXEC")
+				time.Sleep(time.Second)
+				require.NoError(r.t, a.conn.Close())
+				r.connect().check("INCR n", ":2")
+				time.Sleep(time.Second)
+				admin.check("INCR n", ":3")
+			})
+		})
+	}
+}

@@ -76,6 +76,26 @@ func TestAQuietSubscriberResumesAfterOtherMessagesHaveExpired(t *testing.T) {
 	})
 }
 
+func TestASubscriberCanResumeSoonAfterShortOnes(t *testing.T) {
+	virtual(t)
+	for _, pause := range []time.Duration{time.Second, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
+		t.Run(pause.String(), func(t *testing.T) {
+			scenario(t, 3, func(r *rig, _ *app) {
+				for _, wait := range []time.Duration{4 * time.Second, pause} {
+					short := r.connect()
+					short.do("SUBSCRIBE other")
+					require.NoError(r.t, short.conn.Close())
+					time.Sleep(wait)
+				}
+				a := r.connect()
+				a.do("SUBSCRIBE c")
+				r.missing("PUBLISH c 1")
+				a.hears("1")
+			})
+		})
+	}
+}
+
 func TestASubscriberOutlastsARollingRestart(t *testing.T) {
 	scenario(t, 3, func(r *rig, _ *app) {
 		a := r.connect()

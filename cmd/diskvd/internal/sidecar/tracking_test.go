@@ -3,8 +3,6 @@ package sidecar
 import (
 	"strings"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
 const dropCache = ">2 $10 invalidate _"
@@ -21,15 +19,19 @@ func TestALoggedReadIsTracked(t *testing.T) {
 }
 
 func TestTheWritesOfAClientWithACacheRunOnce(t *testing.T) {
+	virtual(t)
 	scenario(t, 3, func(r *rig, admin *app) {
 		a := r.connect()
 		a.do("HELLO 3")
 		a.check("CLIENT TRACKING ON; INCR n", "+OK :1")
 		r.loseReplies(a, "INCR n; GET k; INCR n", nothing)
-		a.expect(7, strings.Join([]string{dropCache, ":2", dropCache, "_", dropCache, ":3", dropCache}, " "))
-		a.send("GET k; GET k")
-		require.Contains(r.t, a.read(3), "invalidate")
+		const dropKey = ">2 $10 invalidate *1 $1 k"
+		a.expect(8, strings.Join([]string{dropKey, dropCache, ":2", dropCache, "_", dropCache, ":3", dropCache}, " "))
+		a.expect(1, dropKey) // once more, a little later
+		a.send("GET other")
+		a.expect(4, strings.Join([]string{"_", ">2 $10 invalidate *1 $5 other", dropCache, ">2 $10 invalidate *1 $5 other"}, " "))
+		a.check("GET k", "_")
 		admin.check("SET k v", "+OK")
-		a.expect(1, ">2 $10 invalidate *1 $1 k")
+		a.expect(1, dropKey)
 	})
 }
