@@ -97,6 +97,8 @@ const (
 	workPerByte = 32
 	// idleMinBytes is a size of the log that is small compared to any data.
 	idleMinBytes = 2 << 10
+	// singleMinBytes replaces it at a single node. That is where people try history and undo, and the limits on the disks of a group do not apply.
+	singleMinBytes = 1 << 20
 	// idleWorkShare is the divisor of SnapshotMinBytes for the work that is small compared
 	// to any restart.
 	idleWorkShare = 8
@@ -136,8 +138,12 @@ func (s *snapshots) discountCovered() {
 // idleDue returns the size of the log above which an idle replica takes a
 // snapshot. It is a quarter of the data. So a pause costs at most four times
 // the bytes written before it, and the disk holds little more than the data.
-func (s *snapshots) idleDue() int64 {
-	return max(s.machine.Bytes()/4, min(s.opts.SnapshotMinBytes/4, idleMinBytes))
+func (s *snapshots) idleDue(single bool) int64 {
+	least := int64(idleMinBytes)
+	if single {
+		least = singleMinBytes
+	}
+	return max(s.machine.Bytes()/4, min(s.opts.SnapshotMinBytes/4, least))
 }
 
 // urgent reports whether even a busy replica needs a snapshot.
@@ -165,12 +171,12 @@ func (s *snapshots) worthAfterSpill() bool {
 }
 
 // worthWhenIdle reports whether the replica is idle, and a snapshot is worth its cost then.
-func (s *snapshots) worthWhenIdle(now time.Duration) bool {
+func (s *snapshots) worthWhenIdle(now time.Duration, single bool) bool {
 	if now < s.activeAt+s.opts.IdleTime {
 		return false
 	}
-	freesDisk := s.logBytes+s.pinned > s.idleDue()
-	speedsRestart := s.work/workPerByte > max(s.idleDue(), s.opts.SnapshotMinBytes/idleWorkShare)
+	freesDisk := s.logBytes+s.pinned > s.idleDue(single)
+	speedsRestart := s.work/workPerByte > max(s.idleDue(single), s.opts.SnapshotMinBytes/idleWorkShare)
 	return freesDisk || speedsRestart
 }
 
@@ -267,7 +273,7 @@ func (r *Replica) snapshotDue() bool {
 	if r.snapshots.urgent(r.leading) {
 		return true
 	}
-	return r.snapshots.worthWhenIdle(r.now.Mono) && !r.deletionHolds.shrinking(r.time())
+	return r.snapshots.worthWhenIdle(r.now.Mono, r.Members().All().Size() == 1) && !r.deletionHolds.shrinking(r.time())
 }
 
 // beginSnapshot requests a snapshot of the present state, and a new segment of the log.

@@ -218,7 +218,7 @@ func (r *importRun) print() error {
 		case o.Free != nil:
 			r.Printf("the data needs %s, and the target has %s of free memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
 		case o.Check:
-			r.Printf("the data needs %s, and so a --max-memory of %s\n", cli.Size(o.Memory), cli.Size(sizing.Needed(o.Memory, release.Current)))
+			r.Printf("the data needs %s, and so a --max-memory of %s\n", cli.Size(o.Memory), cli.Size(max(sizing.Needed(o.Memory, release.Current), sizing.LeastHeld)))
 		case o.Evicted > 0:
 			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
 		}

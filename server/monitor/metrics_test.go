@@ -1,9 +1,9 @@
 package monitor
 
 import (
+	"maps"
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -100,6 +100,7 @@ func existingMetrics() map[string]string {
 	exporter{ch: exported}.counts(m)
 	exporter{ch: exported}.values(&leader, m)
 	exporter{ch: exported}.feed(0, 0)
+	exporter{ch: exported}.wayBack(false)
 	exporter{ch: exported}.lengths(oncall.Lengths{Longest: map[string]int64{"list": 0}, Listed: make([]census.Key, 1)})
 	indexCollector{all: make([]kv.IndexStatus, 1)}.Collect(exported)
 	exporter{ch: exported}.certificate(&certs.Expiry{})
@@ -115,18 +116,13 @@ func existingMetrics() map[string]string {
 
 func TestDashboardAndAlertsUseExistingMetrics(t *testing.T) {
 	there := existingMetrics()
-	proxy, err := os.ReadFile("../../cmd/diskvd/internal/sidecar/http.go")
-	require.NoError(t, err)
+	maps.Copy(there, proxyMetrics(t))
 	for _, file := range []string{"docs/oncall.md", "packaging/monitoring/alerts.yml", "packaging/monitoring/dashboard.json", "docs/monitoring.md", "docs/backups.md"} {
 		text, err := os.ReadFile("../../" + file)
 		require.NoError(t, err)
 		used := regexp.MustCompile(`(diskv_\w+?)(_bucket|_sum|_count)?\b`).FindAllStringSubmatch(string(text), -1)
 		require.NotEmpty(t, used)
 		for _, name := range used {
-			if ofProxy, ok := strings.CutPrefix(name[1], "diskv_proxy_"); ok {
-				require.Contains(t, string(proxy), `{"`+ofProxy+`", `, file)
-				continue
-			}
 			require.Contains(t, there, name[1], file)
 		}
 	}

@@ -29,8 +29,12 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 		e.status(&s)
 		e.values(&s, m.metrics)
 		e.feed(m.metrics.Replicas())
-		e.gauge("way_back_closed", "1 if the old primary of a move no longer follows the group.", flag(m.metrics.Feed != nil && m.metrics.Feed.WayBackClosed() != ""))
+		e.wayBack(m.metrics.Feed != nil && m.metrics.Feed.WayBackClosed() != "")
 	}
+}
+
+func (e exporter) wayBack(closed bool) {
+	e.gauge("way_back_closed", "1 if the old primary of a move no longer follows the group.", flag(closed))
 }
 
 const readsHelp = "Linearizable reads. Those with the path local asked no other member. The others asked because local-reads is off, " +

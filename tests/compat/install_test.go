@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A user installs from a git URL, as the README says, and writes the program of docs/extensions.md. The
+// A user installs from a git URL, as the README says, and writes the program of docs/go.md. The
 // URL leads to a copy of this checkout, and git may use nothing but files.
 func TestInstallationAndUseFromAnotherModule(t *testing.T) {
 	const repository = "git.example.com/team/diskv.git"
@@ -36,9 +36,9 @@ func TestInstallationAndUseFromAnotherModule(t *testing.T) {
 	run("", commandBlocks(section(t, "README.md", "Install, run, test"))[0])
 	require.Contains(t, run("", "bin/diskvd --version; bin/diskvctl --help; bin/diskvlog --help"), "diskvlog")
 
-	_, program, _ := strings.Cut(section(t, "docs/extensions.md", "The Go client, and an embedded server"), "```go\n")
+	_, program, _ := strings.Cut(section(t, "docs/go.md", "The Go client, and an embedded server"), "```go\n")
 	program, _, _ = strings.Cut(program, "```")
-	sources := commandBlocks(section(t, "docs/extensions.md", "Add the module"))
+	sources := commandBlocks(section(t, "docs/go.md", "Add the module"))
 	require.Len(t, sources, 2)
 	for i, module := range []string{"by-url", "by-checkout"} {
 		require.NoError(t, os.Mkdir(filepath.Join(home, module), 0o750))

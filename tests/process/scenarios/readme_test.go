@@ -19,7 +19,7 @@ import (
 	"diskv/tests/process"
 )
 
-// The console blocks of the README run in order, in one shell, and print what the README shows. Only the ports differ.
+// The console blocks of the README and the tutorial run in order, in one shell, and print what those show. Only the ports differ.
 func TestCommandsOfTheReadme(t *testing.T) {
 	t.Parallel()
 	if _, err := exec.LookPath("redis-cli"); err != nil {
@@ -36,7 +36,7 @@ func TestCommandsOfTheReadme(t *testing.T) {
 		require.NoError(t, err)
 		return strings.NewReplacer(ports...).Replace(string(text))
 	}
-	steps := consoleSteps(strings.ReplaceAll(read("README.md"), "$ redis-cli ", "$ redis-cli --no-raw ")) // as at a terminal
+	steps := consoleSteps(strings.ReplaceAll(read("README.md")+read("docs/tutorial.md"), "$ redis-cli ", "$ redis-cli --no-raw ")) // as at a terminal
 	require.Greater(t, len(steps), 15)
 	sh := startShell(t, "DISKV_LISTEN="+free[0])
 	last := len(steps) - 1
