@@ -205,7 +205,7 @@ func TestOverruledEntriesEndHolds(t *testing.T) {
 }
 
 func TestNoIdleSnapshotWithinADeletion(t *testing.T) {
-	g := formed(t, 1, Options{})
+	g := formed(t, 3, Options{})
 	g.fill(30)
 	g.set("set shrink 1")
 	g.run(4 * time.Second)

@@ -83,7 +83,7 @@ var Topics = []Topic{
 		{Name: "archive-retention", Flag: true, Scope: Option, Unit: Duration, Default: "168h",
 			Help: "age up to which --archive keeps every moment; 0 keeps everything"},
 		{Name: "backup-public-key", Flag: true, Scope: Option,
-			Help: "public `key` (age1...) with which a new group encrypts its backups; diskvctl option set changes it"},
+			Help: "public `key` (age1...) with which the group encrypts its backups; only diskvctl option set changes it"},
 		{Name: "log-clients", Scope: Cluster, Unit: Switch, Default: "yes",
 			Help: "record the address and the name of each write's client in the log and the backups"},
 	}},
