@@ -33,7 +33,7 @@ func (s *Store) lookUp(db int, name []byte) (_ keyspace.Item, exists bool) {
 // describeItem fills in all but the database.
 func describeItem(k *census.Key, it keyspace.Item) {
 	kind := it.Kind()
-	*k = census.Key{DB: k.DB, Name: it.Key(), Type: kind.String(), Memory: it.Memory(), Expires: it.Expiry() != 0}
+	*k = census.Key{DB: k.DB, Name: it.Key(), Type: kind.String(), Memory: it.Memory(), Expires: it.Expiry() != 0, Changed: it.Changed()}
 	k.Queue = kind == keyspace.TypeList || kind == keyspace.TypeZSet || kind == keyspace.TypeStream
 	if it.Cold() {
 		k.Disk = int64(it.ValueLen())
@@ -43,6 +43,7 @@ func describeItem(k *census.Key, it keyspace.Item) {
 	if !k.Queue {
 		return
 	}
+	k.Counted = true
 	entries := it.Entries()
 	switch kind {
 	case keyspace.TypeStream:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/release"
 	"diskv/internal/state/top"
 )
 
@@ -47,7 +48,7 @@ func (t *topRun) readTables(ctx context.Context, s *clusterStatus) *top.Report {
 func (t *topRun) scannerOf(members []member) string {
 	fitness := func(m member) int {
 		switch {
-		case !m.ready():
+		case !m.ready() || release.Lacks(m.info["diskv_version"], release.Seventh):
 			return 0
 		case t.scanners[m.address]:
 			return 3

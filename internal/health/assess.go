@@ -230,13 +230,14 @@ const NoConnections = "max number of clients reached"
 func (m *Member) crowded() bool { return strings.Contains(m.Refusal, NoConnections) }
 
 // FreeConnections is the next step for such a member.
-const FreeConnections = "Find the program with CLIENT LIST or diskvctl top at another member, and shrink its pools, or close its connections with CLIENT KILL. " +
-	"For more connections, restart the member with a higher --max-clients, or with more --max-memory if its log asks for that."
+const FreeConnections = "Shrink the pools of the program that has them. ss -tn on that machine shows its hosts, and in a group with a cluster secret, " +
+	"CLIENT LIST and CLIENT KILL at another member reach its connections. " +
+	"Or restart the member with a higher --max-clients, or with more --max-memory if its log asks for that."
 
 // crowds explains the members that refuse new connections. Their group may serve all the same.
 func (j *judge) crowds() {
-	if crowded := j.those(func(m *Member) bool { return m.State == Crowded }); len(crowded) > 0 {
+	if crowded := j.those(func(m *Member) bool { return m.State == Crowded || m.Facts != nil && m.Facts.Clients.Full }); len(crowded) > 0 {
 		const because = " new connections, because clients have taken all"
-		j.findAtAll(crowded, connectionsFull, "refuses"+because, "refuse"+because, FreeConnections)
+		j.findAtAll(crowded, connectionsFull.worseIf(j.CanLose == 0 && len(j.Members) > 1, AtRisk), "refuses"+because, "refuse"+because, FreeConnections)
 	}
 }

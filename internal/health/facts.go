@@ -89,6 +89,7 @@ type Clients struct {
 	Connected, Max int64
 	Fitting        int64 // into the memory that the data leaves, up to Max; 0 before release 0.6
 	LackingFiles   int64 // by which the limit of open files lowers --max-clients
+	Full           bool  // it refuses the next connection
 	OverLimit      bool  // a command was refused for its size within OverrunMemory
 }
 
@@ -197,7 +198,7 @@ func (r *reader) facts() *Facts {
 		},
 		Clients: Clients{
 			Connected: r.number("connected_clients"), Max: r.number("maxclients"), Fitting: r.number("maxclients_by_memory"),
-			LackingFiles: r.number("maxclients_lacking_files"), OverLimit: r.flag("recent_command_over_limit"),
+			LackingFiles: r.number("maxclients_lacking_files"), Full: r.flag("maxclients_reached"), OverLimit: r.flag("recent_command_over_limit"),
 		},
 		Certificate: Certificate{Expires: r.number("certificate_expires"), Soon: r.flag("certificate_expires_soon"), Flag: r.text("certificate_flag")},
 		Archive: Archive{

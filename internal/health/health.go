@@ -115,6 +115,7 @@ func JudgeAlone(m *Member) []*Finding {
 	if m.State == Leader {
 		j.Leader = m
 	}
+	j.crowds()
 	j.ownFacts()
 	return byUrgency(j.found)
 }

@@ -31,6 +31,7 @@ func (j *judge) votes() {
 		case m.Facts != nil && m.Facts.Values.Reloading && !m.obstructed():
 			j.explain(m, missing, "waits for a damaged value, or for a copy of the data", "Wait: it recovers by itself. "+stopNobody)
 		case m.State == Behind, m.obstructed(), m.Facts.LacksValue(): // it has its own finding
+		case m.State == Lost && j.leaderFacts() != nil && j.leaderFacts().Progress.CopyProblems[m.ID] != "": // likewise
 		case m.State == Down:
 			j.down(m, missing)
 		case m.State == Hidden:

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
+	"diskv/internal/state/cold"
 )
 
 // A member that answers is not always one that could vote. It counts toward the failures that its group can
@@ -148,13 +150,19 @@ func (j *judge) permits() {
 func (j *judge) laggards(leader *Member) {
 	p := &leader.Facts.Progress
 	for _, id := range anysort.Keys(p.CopyProblems) {
-		if m := j.member(id); !m.obstructed() && !j.damageBlocksCopies() {
-			j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
-				"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
+		m := j.member(id)
+		if m.obstructed() || j.damageBlocksCopies() {
+			continue
+		}
+		f := j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
+			"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
+		if keys := cmp.Or(leader.Facts.Values.LostKeys, leader.Facts.Values.MissingKeys); keys != "" && p.CopyProblems[id] == cold.UnreadableSource {
+			f.Next = "No member has supplied the values of these keys. SET or DEL them, or restore a backup. " + stopNobody
+			f.Detail = keys
 		}
 	}
 	for _, id := range anysort.Keys(p.Behind) {
-		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() {
+		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() && m.State != Down {
 			lag := "is more than 10 seconds behind"
 			next := "Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "
 			if m.Facts != nil && m.Facts.LacksSpace() {

@@ -1,9 +1,12 @@
 package health
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/internal/state/cold"
 )
 
 func TestTheLeaderSpeaksForAHungMemberWithoutAReport(t *testing.T) {
@@ -39,4 +42,38 @@ func TestAStoppedMemberComesBeforeACopyThatFails(t *testing.T) {
 	g.Members[2] = &Member{ID: 2, State: Down, Address: "host:2"}
 	g.Serving = false
 	require.Regexp(t, "^Start diskvd at host:2 .* Free ", judged(g)[0].Remedy())
+}
+
+func TestAGroupThatServesNamesTheKeysThatBlockACopy(t *testing.T) {
+	member := func(id int, fields map[string]string) *Member {
+		fields["leader"] = "0"
+		return &Member{ID: id, Name: fmt.Sprint("member ", id), Facts: ReadInfo(fields)}
+	}
+	g := &Group{Members: []*Member{
+		member(0, map[string]string{
+			"consensus_role": "leader", "ready": "1", "values_damage": "a file", "values_missing_keys": `"victim"`,
+			"place2_behind": "1", "place2_copy_problem": cold.UnreadableSource,
+		}),
+		member(1, map[string]string{"consensus_role": "follower", "ready": "1"}),
+		member(2, map[string]string{"consensus_role": "recovering"}),
+	}}
+	g.Assess(Outside)
+	findings := Judge(&Cluster{Groups: []*Group{g}})
+	require.Regexp(t, `"victim"\. .*SET or DEL`, findings[0].String())
+	require.NotContains(t, fmt.Sprint(findings), "by itself")
+}
+
+func TestAMemberThatIsDownIsNotCalledBehind(t *testing.T) {
+	ready := func(role string) *Facts {
+		return ReadInfo(map[string]string{"consensus_role": role, "ready": "1", "leader": "0", "place2_behind": "1"})
+	}
+	g := &Group{Members: []*Member{{ID: 0, Facts: ready("leader")}, {ID: 1, Facts: ready("follower")}, {ID: 2}}}
+	g.Members[1].Facts.Progress.Behind = nil
+	g.Assess(Outside)
+	require.Equal(t, "fault member_missing", kindsOf(Judge(&Cluster{Groups: []*Group{g}})))
+}
+
+func TestAMemberWithoutAFreeConnectionSaysSoItself(t *testing.T) {
+	m := &Member{State: Follower, Facts: ReadInfo(map[string]string{"maxclients": "40", "connected_clients": "38", "maxclients_reached": "1"})}
+	require.Equal(t, "fault connections_full", kindsOf(JudgeAlone(m)))
 }

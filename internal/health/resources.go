@@ -179,10 +179,12 @@ func (j *judge) clients(m *Member) {
 		j.findAt(m, commandsOverLimit, fmt.Sprintf("has refused a command for its time or memory within the last %v minutes", OverrunMemory.Minutes()),
 			"Its log names the command and the script. Raise command-time-limit or --max-memory, or split the work.")
 	}
-	if 0 < c.Fitting && c.Fitting < c.Max && float64(c.Connected) > NearlyFull*float64(c.Fitting) {
+	switch {
+	case c.Full: // it has its own finding
+	case 0 < c.Fitting && c.Fitting < c.Max && float64(c.Connected) > NearlyFull*float64(c.Fitting):
 		j.findAt(m, clientsNearLimit, fmt.Sprintf("uses %d of the %d connections that fit beside its data", c.Connected, c.Fitting),
 			"Look for leaked connections with CLIENT LIST, or raise --max-memory.")
-	} else if float64(c.Connected) > NearlyFull*float64(c.Max) {
+	case float64(c.Connected) > NearlyFull*float64(c.Max):
 		j.findAt(m, clientsNearLimit, fmt.Sprintf("uses %d of %d connections", c.Connected, c.Max), "Look for leaked connections with CLIENT LIST, or raise --max-clients.")
 	}
 	if c.LackingFiles > 0 {

@@ -143,11 +143,13 @@ func (j *judge) stalledByValues() {
 
 // damageBlocksCopies reports whether the group is down, and the members that it needs get no copy from its damaged leader.
 func (j *judge) damageBlocksCopies() bool {
+	return !j.Serving && j.lacksSource() && j.Leader.Facts.Values.Damage != ""
+}
+
+// lacksSource reports whether the copy of some member keeps failing at a damaged snapshot.
+func (j *judge) lacksSource() bool {
 	leader := j.leaderFacts()
-	if j.Serving || leader == nil || leader.Values.Damage == "" {
-		return false
-	}
-	return slices.ContainsFunc(j.Members, func(m *Member) bool { return leader.Progress.CopyProblems[m.ID] == cold.UnreadableSource })
+	return leader != nil && slices.ContainsFunc(j.Members, func(m *Member) bool { return leader.Progress.CopyProblems[m.ID] == cold.UnreadableSource })
 }
 
 // blockedByDamage explains such a group. Dropping the values is the last resort, and needs the answer of every member.
@@ -184,10 +186,14 @@ func (j *judge) freeSnapshot() string {
 func (j *judge) values(m *Member) {
 	v := &m.Facts.Values
 	checkDisk := "Check the disk of " + m.place() + "."
+	lost := v.LostKeys
+	if lost == "" && j.lacksSource() { // the members that are behind will never get these values
+		lost = v.MissingKeys
+	}
 	switch {
-	case v.LostKeys != "" && !j.damageBlocksCopies(): // SET and DEL need a majority
+	case lost != "" && !j.damageBlocksCopies(): // SET and DEL need a majority
 		j.findAt(m, valuesLost, "has damaged values that no other member has supplied, so reads of their keys fail",
-			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+checkDisk).Detail = v.LostKeys
+			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+checkDisk).Detail = lost
 	case v.Damage != "" && m == j.Leader && j.damageBlocksCopies(): // the outage names it
 	case v.Damage != "":
 		j.findAt(m, valuesDamaged, "has a damaged value file", "It replaces the file by itself. "+checkDisk).Detail = v.Damage

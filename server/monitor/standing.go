@@ -36,7 +36,7 @@ func (m *reportMember) place(byLeader bool) health.Place {
 		p.Silence = time.Duration(*m.Silence * float64(time.Second))
 	}
 	p.Unheard = m.Role != "follower"
-	if m.Joining {
+	if m.Joining || p.Lost { // it has no vote that could show
 		p.Unheard = p.Silence > health.MaxSilence
 	}
 	return p

@@ -52,14 +52,14 @@ func showTop(w *oncall.Watcher, may oncall.Rights) *top.Report {
 func (e exporter) lengths(l oncall.Lengths) {
 	for kind, backlog := range l.Longest {
 		e.with("type", kind).gauge("longest_queue_length",
-			"Length of the longest list, sorted set or stream in memory. For a stream with consumer groups, the largest lag of a group.", float64(backlog))
+			"Length of the longest list, sorted set or stream. For a stream with consumer groups, the largest lag of a group.", float64(backlog))
 	}
 	for _, k := range l.Listed {
 		name := strconv.Quote(string(k.Name))
 		e := exporter{e.ch, prometheus.Labels{"db": strconv.Itoa(k.DB), "key": name[1 : len(name)-1]}}
 		e.gauge("key_bytes", "Size of a key that metrics-keys lists, in memory and on disk.", float64(k.Bytes()))
-		if k.Queue && k.Disk == 0 || k.Type == "" {
-			e.gauge("key_length", "Length of a list, sorted set or stream that metrics-keys lists; 0 if it does not exist, and absent while it is on disk.", float64(k.Length))
+		if k.Counted || k.Type == "" {
+			e.gauge("key_length", "Length of a list, sorted set or stream that metrics-keys lists; 0 if it does not exist, and absent if it has moved to disk before it was counted.", float64(k.Length))
 			e.gauge("key_backlog", "The same, but for a stream with consumer groups the largest lag of a group.", float64(k.Backlog))
 		}
 	}

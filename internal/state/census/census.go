@@ -17,15 +17,26 @@ type Key struct {
 	Memory  int64  // bytes
 	Disk    int64  // bytes of a value on disk
 	Expires bool
+	Changed uint64 // the slot of its last change
 
-	Queue  bool  // it is a list, a sorted set or a stream
-	Length int64 // elements of a queue, unless it is on disk
+	Queue   bool // it is a list, a sorted set or a stream
+	Counted bool // it is a queue with a known length; one on disk has none
+	Length  int64
 	// Backlog is the length, or for a stream with consumer groups the largest lag of a group.
 	Backlog int64
 }
 
 // Bytes returns the size, wherever the value is.
 func (k *Key) Bytes() int64 { return k.Memory + k.Disk }
+
+// Recall gives a queue on disk the length that it had in memory, if it has not changed since.
+func (k *Key) Recall(earlier *Key) {
+	if k.Queue && !k.Counted && earlier.Counted && earlier.Changed == k.Changed {
+		k.Counted = true
+		k.Length = earlier.Length
+		k.Backlog = earlier.Backlog
+	}
+}
 
 // ID names a key.
 type ID struct {
@@ -42,6 +53,7 @@ func (id ID) Compare(other ID) int {
 const (
 	LongestQueues = 20
 	coldQueues    = 5
+	busyQueues    = 10 // the most recently changed ones, which may be short but grow
 )
 
 // Census is the summary of some keys. The zero value has none.
@@ -51,6 +63,7 @@ type Census struct {
 	prefixes  prefixes
 	queues    map[string]*ranking // by type, so that leaderboards crowd out no list
 	coldQueue ranking
+	busyQueue ranking
 }
 
 // Add counts a key, and keeps none of its bytes.
@@ -63,6 +76,7 @@ func (c *Census) Add(k *Key) {
 		c.coldQueue.add(k, k.Disk, coldQueues)
 	default:
 		c.rankingOf(k.Type).add(k, k.Backlog, LongestQueues)
+		c.busyQueue.add(k, int64(k.Changed), busyQueues)
 	}
 }
 
@@ -79,14 +93,14 @@ func (c *Census) rankingOf(kind string) *ranking {
 // Prefixes returns the largest prefixes first. The last one of a database may be [Other].
 func (c *Census) Prefixes() []Prefix { return c.prefixes.largest() }
 
-// Queues returns the longest queues of each type, and the largest ones on disk.
+// Queues returns the longest queues of each type, the busiest ones, and the largest ones on disk.
 func (c *Census) Queues() []ID {
-	all := c.coldQueue.appendIDs(nil)
+	all := c.busyQueue.appendIDs(c.coldQueue.appendIDs(nil))
 	for _, r := range c.queues {
 		all = r.appendIDs(all)
 	}
 	slices.SortFunc(all, ID.Compare)
-	return all
+	return slices.Compact(all)
 }
 
 // ranking holds the keys with the highest scores, the highest first.

@@ -53,8 +53,9 @@ func TestACrowdOfPrefixesHidesNoLeak(t *testing.T) {
 func TestEachTypeKeepsItsLongestQueues(t *testing.T) {
 	var c Census
 	for _, n := range rand.New(rand.NewPCG(1, 2)).Perm(100) {
-		c.Add(&Key{Name: fmt.Appendf(nil, "board%02d", n), Type: "zset", Queue: true, Backlog: int64(1000 + n)})
+		c.Add(&Key{Name: fmt.Appendf(nil, "board%02d", n), Type: "zset", Queue: true, Backlog: int64(1000 + n), Changed: uint64(n)})
 	}
+	c.Add(&Key{Name: []byte("growing"), Type: "zset", Queue: true, Backlog: 1, Changed: 500})
 	c.Add(&Key{Name: []byte("jobs"), Type: "list", Queue: true, Backlog: 1})
 	c.Add(&Key{Name: []byte("old"), Type: "list", Queue: true, Disk: 500})
 	c.Add(&Key{Name: []byte("text"), Type: "string", Memory: 1 << 20})
@@ -62,5 +63,5 @@ func TestEachTypeKeepsItsLongestQueues(t *testing.T) {
 	for n := 100 - LongestQueues; n < 100; n++ {
 		want = append(want, ID{Name: fmt.Sprint("board", n)})
 	}
-	require.Equal(t, append(want, ID{Name: "jobs"}, ID{Name: "old"}), c.Queues())
+	require.Equal(t, append(want, ID{Name: "growing"}, ID{Name: "jobs"}, ID{Name: "old"}), c.Queues())
 }

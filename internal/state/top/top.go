@@ -53,7 +53,7 @@ type Queue struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
 	Bytes int64  `json:"bytes"`
-	// Length is nil while the value is on disk. For a stream with consumer groups, it is the largest lag of a group.
+	// Length is nil if the value has moved to disk before it was counted. For a stream with consumer groups, it is the largest lag of a group.
 	Length  *int64   `json:"length"`
 	Growth  *float64 `json:"growth_per_second"` // nil: unknown
 	EmptyIn *float64 `json:"empty_in_seconds"`  // nil: it does not shrink

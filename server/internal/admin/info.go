@@ -268,7 +268,11 @@ func (s report) infoClients(w *strings.Builder, _ node.Status) {
 	field(w, "cluster_connections", peers)
 	field(w, "maxclients", s.Settings.MaxClients.Load())
 	field(w, "maxclients_lacking_files", int64(s.opts.MaxClients)-s.Host.FittingClients(int64(s.opts.MaxClients)))
-	field(w, "maxclients_by_memory", min(s.Settings.MaxClients.Load(), s.Node.Reserve().Pool().MaxClients()))
+	most := min(s.Settings.MaxClients.Load(), s.Node.Reserve().Pool().MaxClients())
+	field(w, "maxclients_by_memory", most)
+	if s.Metrics.Clients.Load() >= most {
+		field(w, "maxclients_reached", 1)
+	}
 	field(w, "client_recent_max_input_buffer", clients.LargestInput)
 	field(w, "client_recent_max_output_buffer", clients.LargestOutput)
 	field(w, "blocked_clients", clients.Blocked)

@@ -88,16 +88,18 @@ func TestAQueueShowsItsRecentGrowth(t *testing.T) {
 		for range seconds {
 			now = now.Add(time.Second)
 			length += perSecond
-			all[0].take(census.Key{Type: "list", Queue: length > 0, Backlog: length}, now)
+			all[0].take(census.Key{Type: "list", Queue: length > 0, Counted: length > 0, Backlog: length, Changed: uint64(now.Unix())}, now)
 		}
 		return all.rows()[0]
 	}
 	require.Nil(t, run(1, 100).Growth)
 	require.Equal(t, top.Queue{Name: "jobs", Type: "list", Length: new(int64(10_000)), Growth: new(100.0)}, run(99, 100))
 	require.InDelta(t, 60, *run(40, -100).EmptyIn, 0)
+	all[0].take(census.Key{Type: "list", Queue: true, Disk: 900, Changed: uint64(now.Unix())}, now)
+	require.EqualValues(t, 6000, *all.rows()[0].Length, "it has moved to disk unchanged")
 	require.Zero(t, *run(60, -100).Length, "an emptied queue has no key")
 
-	all[0].take(census.Key{Type: "list", Queue: true, Disk: 900}, now)
+	all[0].take(census.Key{Type: "list", Queue: true, Disk: 900, Changed: 1}, now)
 	require.Equal(t, []top.Queue{{Name: "jobs", Type: "list", Bytes: 900}}, all.rows())
 	all.follow(nil, now)
 	require.Len(t, all, 1)

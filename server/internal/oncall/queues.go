@@ -25,7 +25,7 @@ type queue struct {
 	id      census.ID
 	foundAt time.Time
 	last    census.Key // without a name; an emptied queue keeps its type
-	samples []sample   // the oldest first; none while the value is on disk
+	samples []sample   // the oldest first; none while its length is unknown
 }
 
 type sample struct {
@@ -55,11 +55,12 @@ func (all *queues) follow(found []census.ID, now time.Time) {
 // take notes the present state of the queue's key.
 func (q *queue) take(k census.Key, now time.Time) {
 	if !k.Queue {
-		k = census.Key{Type: q.last.Type}
+		k = census.Key{Type: q.last.Type, Counted: true}
 	}
+	k.Recall(&q.last)
 	k.Name = nil
 	q.last = k
-	if k.Disk > 0 {
+	if !k.Counted {
 		q.samples = nil
 		return
 	}

@@ -232,9 +232,14 @@ func (w *work) sample(store *kv.Store, listed []census.ID, now time.Time) {
 	for _, q := range w.queues {
 		q.take(store.DescribeKey(q.id.DB, []byte(q.id.Name)), now)
 	}
+	earlier := w.listed
 	w.listed = nil
-	for _, id := range listed {
-		w.listed = append(w.listed, store.DescribeKey(id.DB, []byte(id.Name)))
+	for i, id := range listed {
+		k := store.DescribeKey(id.DB, []byte(id.Name))
+		if i < len(earlier) && earlier[i].DB == id.DB && string(earlier[i].Name) == id.Name {
+			k.Recall(&earlier[i])
+		}
+		w.listed = append(w.listed, k)
 	}
 	w.sampledAt = now
 }
