@@ -159,6 +159,7 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 	if !cmd.LowDisk {
 		return ""
 	}
+	allowance.Measure(free.ForWrites, s.space.Bytes)
 	foreseen := dryChanges
 	if s.mayFindPresent(a) {
 		foreseen = s.foresee(now, a)
@@ -177,7 +178,6 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 // refuseCall is refuseOnLowDisk for the decoded call of scripts.
 func (s *Store) refuseCall(call *lowdisk.Call, a *admission, now int64, free lowdisk.Space) string {
 	allowance := &s.lowDisk.allowance
-	allowance.Measure(free.ForWrites, s.space.Bytes)
 	if spent := allowance.Judge(call, free); spent != lowdisk.None {
 		return errSpent(spent)
 	}

@@ -7,9 +7,13 @@
 // Three needs of workers are no waste until they exceed a reserve, which no other source can touch: see [Effect.reserve].
 package lowdisk
 
+import "math"
+
 const (
-	// Size is the number of bytes of an allowance. A source can always waste floor bytes.
+	// Size is the least number of bytes of an allowance. A source can always waste floor bytes.
 	Size, floor = 8 << 20, 64 << 10
+	// wasteShare is the divisor of the free space for a larger allowance.
+	wasteShare = 3
 	// firstCallsFloor replaces the floor for the source that the first calls of all scripts share.
 	firstCallsFloor = Size / 4
 	// untriedBytes is the most that an [Untried] source gets. No worker needs those commands.
@@ -64,6 +68,18 @@ func (e Effect) reserve(free Space) int64 {
 	}
 }
 
+// ceiling returns the most bytes that one source gets of the allowance. A write that has achieved nothing gets no more of a large disk.
+func (e Effect) ceiling() int64 {
+	switch e {
+	case Grows, Large:
+		return math.MaxInt64
+	case Untried:
+		return untriedBytes
+	default:
+		return Size / 2
+	}
+}
+
 // Source is a command or script, together with its effect. Without a name it stands for the first calls of all scripts, or for a reserve.
 type Source struct {
 	Name   string
@@ -82,12 +98,13 @@ type Allowance struct {
 	pending int64 // bytes of the large calls that have passed, and are not charged yet
 	sources map[Source]record
 
+	free      int64 // bytes of the log, at the last [Allowance.Measure]
 	leastKeys int64 // the least bytes of all keys that [Allowance.Measure] has seen
 	plenty    bool  // the results of workers cost nothing
 }
 
 // left returns the bytes that are left. The floors can make them negative.
-func (a *Allowance) left() int64 { return Size - a.wasted }
+func (a *Allowance) left() int64 { return max(Size, a.free/wasteShare) - a.wasted }
 
 // IsSpent reports whether a source must stay out of the log.
 func (a *Allowance) IsSpent(from Source, free Space) bool {
@@ -95,10 +112,10 @@ func (a *Allowance) IsSpent(from Source, free Space) bool {
 	switch {
 	case from.Effect.isReserved():
 		limit = from.Effect.reserve(free)
-	case from.Effect == Untried:
-		limit = min(limit, untriedBytes)
 	case from.Name == "":
-		limit = max(limit, firstCallsFloor)
+		limit = min(max(limit, firstCallsFloor), from.Effect.ceiling())
+	default:
+		limit = min(limit, from.Effect.ceiling())
 	}
 	return a.sources[from].wasted >= limit
 }
@@ -136,6 +153,7 @@ func (a *Allowance) Admit(from Source, bytes int, free Space) bool {
 // Measure takes the free bytes of the log, and the bytes of all keys. The disk has plenty of space if it would keep plentyBytes
 // after a snapshot with all that the keys have grown. So a deletion gives space back, and what the log has taken stays counted.
 func (a *Allowance) Measure(free, keys int64) {
+	a.free = free
 	if a.leastKeys == 0 || keys < a.leastKeys {
 		a.leastKeys = keys
 	}

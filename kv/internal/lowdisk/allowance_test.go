@@ -40,6 +40,15 @@ func TestEachSourceLeavesAsMuchAsItWastes(t *testing.T) {
 	}
 }
 
+func TestTheAllowanceGrowsWithTheFreeSpace(t *testing.T) {
+	var a Allowance
+	a.Measure(180<<20, 0)
+	for _, effect := range []Effect{Postpones, Idle, Refused} {
+		require.Equal(t, Size/2, untilSpent(&a, Source{"stubborn", effect}), "no source takes a part of another")
+	}
+	require.Equal(t, 24<<10, untilBarred(&a, callOf("broadcast", usualArguments+1024), Outcome{}))
+}
+
 func TestNoWasteTouchesTheReservesOfWorkers(t *testing.T) {
 	var a Allowance
 	for i := range 300 {
