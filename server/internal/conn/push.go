@@ -45,10 +45,10 @@ func (c *Conn) PushReply(m *push.Message) {
 // Oldest implements [tracking.Conn].
 func (c *Conn) Oldest() *push.Message { return c.Out.pushes.Oldest() }
 
-// Drop implements [tracking.Conn].
+// Drop implements [tracking.Conn], and the connection of a subscriber.
 func (c *Conn) Drop() {
 	if c.Out.pushes.Close() {
-		c.pool.Loop.Logger().Warn("a client with CLIENT TRACKING was disconnected, so that it drops its cache: this member has missed changes", "client", c.addr)
+		c.pool.Loop.Logger().Warn("a client with CLIENT TRACKING or keyspace events was disconnected, so that it drops its cache: this member has missed changes", "client", c.addr)
 		c.pool.serving.Go(c.HangUp) // closing a TLS connection may block
 	}
 }

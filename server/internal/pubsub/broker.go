@@ -127,6 +127,9 @@ func (b *Broker) Flush() {
 }
 
 func (b *Broker) deliverFeed() {
+	if b.feed.skipped.Swap(false) {
+		b.dropKeyspaceSubscribers()
+	}
 	queue, applied := b.feed.take()
 	for i := range queue {
 		if p := &queue[i]; p.lost {

@@ -13,6 +13,7 @@ import (
 type feed struct {
 	limit   int64
 	dropped atomic.Int64  // messages that found the feed full
+	skipped atomic.Bool   // see [feed.skip]
 	filled  chan struct{} // capacity 1
 
 	mu      sync.Mutex
@@ -44,6 +45,16 @@ func (f *feed) post(p kv.Publication, id resume.ID) {
 	}
 	f.queue = append(f.queue, posted{Publication: p, id: id, at: push.Now()})
 	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
+	f.wake()
+}
+
+// skip notes that a snapshot has replaced some slots, whose keyspace events this member will never see.
+func (f *feed) skip() {
+	f.skipped.Store(true)
+	f.wake()
+}
+
+func (f *feed) wake() {
 	select {
 	case f.filled <- struct{}{}:
 	default:

@@ -76,6 +76,9 @@ func (l *Listener) CaughtUp(store *kv.Store) bool {
 func (l *Listener) replaceStore(store *kv.Store) {
 	if l.store != nil {
 		l.missed = max(l.missed, paxos.Slot(l.store.Slot()))
+		if paxos.Slot(store.Slot()) > l.missed {
+			l.broker.feed.skip()
+		}
 	}
 	l.store = store
 	l.broker.feed.lose(resume.EndOfSlot(max(uint64(l.missed), store.Slot())))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/push"
 	"diskv/kv"
 	"diskv/server/internal/mempool"
 )
@@ -20,4 +21,34 @@ func TestReplacedStateRepeatsNoMessages(t *testing.T) {
 	require.False(t, l.fresh())
 	reloaded.Begin(10, 1)
 	require.True(t, l.fresh())
+}
+
+type droppable struct{ dropped bool }
+
+func (*droppable) Push(*push.Message) bool { return true }
+func (d *droppable) Drop()                 { d.dropped = true }
+
+func TestASnapshotEndsOnlyTheSubscriptionsThatMissEvents(t *testing.T) {
+	b := NewBroker(1<<30, mempool.New(1<<30, 0))
+	subscribe := func(kind Kind, name string) *droppable {
+		conn := new(droppable)
+		require.Empty(t, b.Subscribe(&Subscriber{Receiver: conn}, kind, [][]byte{[]byte(name)}, func(*push.Message) {}))
+		return conn
+	}
+	key, events, news := subscribe(Channels, "__keyspace@0__:k"), subscribe(Patterns, "__key*__:*"), subscribe(Channels, "news")
+	l := Listener{broker: b}
+	replaceBy := func(slot uint64) {
+		store := kv.New()
+		store.Begin(slot, 1)
+		l.replaceStore(store)
+		b.Flush()
+	}
+
+	replaceBy(9)
+	replaceBy(5)
+	replaceBy(9)
+	require.False(t, key.dropped || events.dropped, "neither the first state nor a replayed one skips a slot")
+
+	replaceBy(20)
+	require.Equal(t, []bool{true, true, false}, []bool{key.dropped, events.dropped, news.dropped})
 }

@@ -2,6 +2,7 @@ package pubsub
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 
 	"diskv/internal/anysort"
@@ -14,9 +15,16 @@ import (
 	"diskv/shard"
 )
 
+// Conn is the connection of a subscriber.
+type Conn interface {
+	push.Receiver
+	// Drop ends the connection, because the member has missed changes. It never blocks.
+	Drop()
+}
+
 // Subscriber holds the topics of one client. They change under the broker's lock.
 type Subscriber struct {
-	Receiver push.Receiver // set before the first subscription
+	Receiver Conn // set before the first subscription
 	// OrderedInput is the number of bytes that the client had sent when its member last caught up for a change of its topics.
 	// Only the client's goroutine uses it.
 	OrderedInput int64
@@ -159,6 +167,23 @@ func (b *Broker) UnsubscribeMigrated(served func(shard.ID) bool) {
 		for s := range t.subscribers {
 			b.remove(s, ShardChannels, name)
 			s.Receiver.Push(s.confirmation(ShardChannels, "unsubscribe", resp.AppendBulk(nil, t.name)))
+		}
+	}
+}
+
+// dropKeyspaceSubscribers tells the subscribers of keyspace events that some are missing, by the end of their connections.
+// A proxy learns that from its positions. The caller holds the lock.
+func (b *Broker) dropKeyspaceSubscribers() {
+	for _, kind := range []Kind{Channels, Patterns} {
+		for name, t := range b.topics[kind] {
+			if !strings.HasPrefix(name, "__key") {
+				continue
+			}
+			for s := range t.subscribers {
+				if !s.follows {
+					s.Receiver.Drop()
+				}
+			}
 		}
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/redis/push"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/state/clienttag"
 	"diskv/kv"
@@ -26,7 +25,7 @@ import (
 
 // Conn is the connection of a session. Package conn describes the methods.
 type Conn interface {
-	push.Receiver
+	pubsub.Conn
 	Number() uint64
 	Addr() string
 	RemoteAddr() net.Addr
