@@ -87,7 +87,8 @@ type visit struct {
 	gains       bool             // a selected change does more than remove
 	earliest    history.Position // see earliestListed
 	description *Write
-	event       *event // of the last key
+	handling    *handling // nil until a rule needs it
+	event       *event    // of the last key
 }
 
 // described returns the description of the write, which most writes never need.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
@@ -15,13 +14,10 @@ import (
 // that back, and finished jobs would run again. So such a search skips work, which then counts as a later write. A selection
 // that names a write or its author gets what it names, and a plain range remains a rollback.
 
-// manyJobs is the number of removed elements or keys from which on a write is a cleanup, and no work.
-const manyJobs = 100
-
 // workFilter keeps the work of workers out of a selection.
 type workFilter struct {
 	skips   bool
-	fed     map[groupKey]history.Position // the first work that has added to a key, such as a list of jobs in progress
+	fed     map[feed]history.Position // the first work of each
 	skipped int
 	first   *Write // of the skipped ones
 }
@@ -31,10 +27,17 @@ type groupKey struct {
 	keyName
 }
 
+// feed says that work has put jobs into a key, from which a later write may acknowledge them.
+type feed struct {
+	groupKey
+	// mover is the only connection that acknowledges, because it may have moved the jobs there to wait. It is empty for popped jobs.
+	mover string
+}
+
 func newWorkFilter(o *Options) workFilter {
 	s := o.Selection
 	named := len(s.Slots)+len(s.Clients)+len(s.By) > 0
-	return workFilter{skips: (o.Merge || s.SeeksRemovals()) && !named, fed: map[groupKey]history.Position{}}
+	return workFilter{skips: (o.Merge || s.SeeksRemovals()) && !named, fed: map[feed]history.Position{}}
 }
 
 // skipWork takes a selected write out of the selection if it is work. Only the first reading counts it.
@@ -43,18 +46,17 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 	if !f.skips || !v.selected || !v.byClient() {
 		return nil
 	}
-	work, err := f.isWork(v)
-	if !work {
+	h, err := f.handlingOf(v)
+	if err != nil || !h.isWork() {
 		return err
 	}
 	v.selected = false
 	if !selecting {
 		return nil
 	}
-	for c := range v.Changes() {
-		key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
-		if _, known := f.fed[key]; !known && gainsJobs(&c) {
-			f.fed[key] = v.Position
+	for _, fed := range h.feeds {
+		if _, known := f.fed[fed]; !known {
+			f.fed[fed] = v.Position
 		}
 	}
 	for range v.Selected(p.selection) {
@@ -65,47 +67,6 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 		break
 	}
 	return nil
-}
-
-// gainsJobs reports whether a change may have put a job into a list or a sorted set.
-func gainsJobs(c *history.Change) bool {
-	return c.PushedLeft || c.PushedRight || c.After.Exists() && c.After.Type() == kv.TypeZSet && !c.Taken && !c.Named
-}
-
-// isWork reports whether a write has popped, moved or acknowledged jobs, and has removed little else.
-func (f *workFilter) isWork(v *visit) (bool, error) {
-	takes, moves, named, deleted := false, false, 0, 0
-	for c := range v.Changes() {
-		if c.Deleted {
-			deleted++
-		}
-		if c.Flushed || deleted >= manyJobs {
-			return false, nil
-		}
-		takes = takes || c.Taken || f.acknowledges(v, &c)
-		moves = moves || gainsJobs(&c)
-		if !c.Named {
-			continue
-		}
-		removed, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
-		if err != nil {
-			return false, err
-		}
-		named += len(removed)
-	}
-	return (takes || moves && named > 0) && named < manyJobs, nil
-}
-
-// acknowledges reports whether an LREM or ZREM is a worker's: it is in a script, or its key has the jobs in progress.
-func (f *workFilter) acknowledges(v *visit, c *history.Change) bool {
-	if !c.Named {
-		return false
-	}
-	since, fed := f.fed[groupKey{v.group, keyName{c.DB, string(c.Key)}}]
-	if fed && since.Compare(v.Position) < 0 {
-		return true
-	}
-	return jobs.ListsReservations(string(c.Key)) || slices.ContainsFunc(v.commands(), isScript)
 }
 
 // remark tells of the skipped writes, or returns "".
@@ -119,8 +80,14 @@ func (f *workFilter) remark() string {
 
 // observeTaken records the elements that a worker has taken in a write which the undo takes back.
 func (p *plan) observeTaken(v *visit, e *entry, c *history.Change) error {
-	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream || !c.Taken && !p.work.acknowledges(v, c) {
+	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream || !c.Taken && !c.Named {
 		return nil
+	}
+	if !c.Taken {
+		h, err := p.work.handlingOf(v)
+		if err != nil || !h.takesFrom[keyName{c.DB, string(c.Key)}] {
+			return err
+		}
 	}
 	taken, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
 	if len(taken) < manyJobs || c.Taken && !slices.ContainsFunc(v.commands(), isScript) { // a script may empty a queue with pops

@@ -23,6 +23,3 @@ func NoteOnReservedTasks(tasks int) *Note {
 	return &Note{Again: true, Jobs: tasks, Text: "Celery's workers had reserved these tasks, so " + cli.Count(tasks, "task") + " will run again after the visibility timeout, " +
 		"also those that a worker has finished since: if no worker has died, select only the queues with --key"}
 }
-
-// ListsReservations reports whether a name is that of the sorted set from which a worker of Celery removes each task that it acknowledges.
-func ListsReservations(name string) bool { return strings.HasSuffix(name, "unacked_index") }
