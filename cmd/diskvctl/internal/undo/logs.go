@@ -313,7 +313,7 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 	if len(l.plan.selection.Kinds) == 0 {
 		hint += ", and only --kind selects an expiry or an eviction"
 	}
-	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.undos.remark(), l.plan.work.remark(), l.plan.selection.PatternHint(), hint))
+	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.undos.remark(), l.plan.exchanges.remark(), l.plan.work.remark(), l.plan.selection.PatternHint(), hint))
 }
 
 // lag describes the slots of a running group that a reader lacks, or returns "".

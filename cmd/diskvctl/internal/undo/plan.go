@@ -50,6 +50,7 @@ type plan struct {
 	cutWrites   int // selected writes that also change keys outside the selection
 	undos       undoFilter
 	work        workFilter
+	exchanges   exchangeFilter
 	lifetimes   lifetimes
 	coverage    coverage
 	sweeps      []sweep
@@ -72,7 +73,7 @@ func newPlan(o *Options) *plan {
 	return &plan{
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
-		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
+		work: newWorkFilter(o), exchanges: newExchangeFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
 		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
@@ -157,6 +158,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	mark := w.Mark()
 	if mark.Kind == "" {
 		p.err = cmp.Or(p.err, p.skipWork(v, selecting))
+		p.err = cmp.Or(p.err, p.skipExchange(v, selecting))
 	}
 	if mark.Kind != "" || len(p.drafts) > 0 {
 		p.drafts.note(w)

@@ -46,13 +46,25 @@ func (e *entry) returningContent() (hashes []uint64, _ error) {
 	return hashes, nil
 }
 
-// noteUndoneAdditions tells of a collection from which a merge takes elements away. That happens if its selection has all
-// later writes, such as the pushes in an open range, because the key is then no conflict.
+// noteUndoneAdditions tells of a key that loses what the selected writes have added, although the operator has asked for
+// losses. That happens to the other keys of a transaction, and to a collection whose later writes are all selected, such as
+// the pushes in an open range. The key is then no conflict.
 func (u *Undo) noteUndoneAdditions(e *entry) {
-	if u.Merge && !e.merges && !e.overwrites && e.shrank && e.gained && e.now.Exists() {
+	seeksLosses := u.Merge || len(u.plan.selection.Kinds) > 0
+	if !seeksLosses || e.merges || e.copies || !e.gained || !e.now.Exists() || e.isOnlyRenamed() {
+		return
+	}
+	if u.Merge && e.shrank && len(u.plan.selection.Kinds) == 0 {
 		u.tally.find(e.finding(Note, "the selection also has writes that have added to it, and the undo removes what they have added, despite --merge: "+
 			"to keep that, select only the loss, with --kind deletion or --slot").risking(Removed, 1))
+		return
 	}
+	u.tally.find(e.risk(Removed, 1, "it loses what the selected writes have added or changed, because a write is undone whole; "+adviceCopies))
+}
+
+// isOnlyRenamed reports whether the only selected write of a key has moved a whole value, which its undo moves back.
+func (e *entry) isOnlyRenamed() bool {
+	return e.selected.moment == e.first.moment && slices.Contains([]string{"RENAME", "RENAMENX", "MOVE", "SWAPDB"}, e.first.name)
 }
 
 // noteSecondCopies tells of the queues that get elements back, although the key to which these have moved stays.

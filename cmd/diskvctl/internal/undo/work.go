@@ -36,9 +36,11 @@ type feed struct {
 
 func newWorkFilter(o *Options) workFilter {
 	s := o.Selection
-	named := len(s.Slots)+len(s.Clients)+len(s.By) > 0
-	return workFilter{skips: (o.Merge || s.SeeksRemovals()) && !named, fed: map[feed]history.Position{}}
+	return workFilter{skips: (o.Merge || s.SeeksRemovals()) && !namesWrites(s), fed: map[feed]history.Position{}}
 }
+
+// namesWrites reports whether a selection asks for certain writes or their author, and so is no search.
+func namesWrites(s *history.Selection) bool { return len(s.Slots)+len(s.Clients)+len(s.By) > 0 }
 
 // skipWork takes a selected write out of the selection if it is work. Only the first reading counts it.
 func (p *plan) skipWork(v *visit, selecting bool) error {

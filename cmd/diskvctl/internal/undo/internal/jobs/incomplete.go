@@ -76,7 +76,7 @@ func (qs Queues) unfinishedHashes(keys Keys) (map[*Queue][]string, error) {
 }
 
 func (k Key) wasUnfinishedJob() (bool, error) {
-	wasJob, err := isJob(k.Before)
+	wasJob, err := IsJob(k.Before)
 	if err != nil || !wasJob {
 		return false, err
 	}

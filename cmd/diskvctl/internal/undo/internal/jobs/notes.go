@@ -104,8 +104,8 @@ const maxJobFields = 64
 // jobFields are in each hash that a producer has written.
 var jobFields = []string{"data", "opts", "timestamp"}
 
-// isJob reports whether a value is the hash of a job with its data.
-func isJob(v kv.Value) (bool, error) {
+// IsJob reports whether a value is the hash of a job with its data.
+func IsJob(v kv.Value) (bool, error) {
 	if !v.Exists() || v.Type() != kv.TypeHash {
 		return false, nil
 	}
@@ -132,11 +132,11 @@ func IsStub(former, created kv.Value) (bool, error) {
 	if created.Type() != kv.TypeHash {
 		return false, nil
 	}
-	wasJob, err := isJob(former)
+	wasJob, err := IsJob(former)
 	if err != nil || !wasJob {
 		return false, err
 	}
-	hasData, err := isJob(created)
+	hasData, err := IsJob(created)
 	return !hasData, err
 }
 
