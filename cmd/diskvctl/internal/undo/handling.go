@@ -44,7 +44,7 @@ func trafficOf(v *visit) (t traffic) {
 			return traffic{}
 		}
 		t.pops = t.pops || c.Taken
-		if c.Taken || c.Named {
+		if c.Taken || c.Named || losesRange(&c) {
 			t.removals = append(t.removals, c)
 		}
 		if gainsJobs(&c) {
@@ -52,6 +52,11 @@ func trafficOf(v *visit) (t traffic) {
 		}
 	}
 	return t
+}
+
+// losesRange reports whether a change has removed a range of a list or a sorted set.
+func losesRange(c *history.Change) bool {
+	return c.Discarded && !c.Deleted && c.Before.Exists() && (c.Before.Type() == kv.TypeList || c.Before.Type() == kv.TypeZSet)
 }
 
 // gainsJobs reports whether a change may have put a job into a list or a sorted set.
@@ -72,48 +77,79 @@ func (f *workFilter) classify(v *visit) (*handling, error) {
 	if len(t.removals) == 0 {
 		return new(handling), nil
 	}
+	arrived, err := t.arrived()
+	if err != nil {
+		return nil, err
+	}
 	h := &handling{takesFrom: map[keyName]bool{}}
 	passesOn := len(t.arrivals) > 0
 	if slices.ContainsFunc(v.commands(), isScript) { // it may return the jobs to its worker
 		passesOn = !t.discards
 	}
-	left, named := stranded{}, 0
+	waiting, named := map[keyName]bool{}, 0 // the keys that have got jobs without a pop, and the elements that are gone by name
 	for _, c := range t.removals {
-		if c.Taken || passesOn || f.acknowledges(v, &c) {
-			h.takesFrom[keyName{c.DB, string(c.Key)}] = true
+		name, moved := keyName{c.DB, string(c.Key)}, false
+		if c.Named || !c.Taken && len(arrived) > 0 {
+			removed, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
+			if err != nil {
+				return nil, err
+			}
+			gone := arrived.follow(name, removed, waiting)
+			moved = gone == 0 && len(removed) > 0 && !t.discards
+			if c.Named {
+				named += gone
+			}
 		}
-		if !c.Named {
-			continue
+		if c.Taken || moved || c.Named && (passesOn || f.acknowledges(v, &c)) {
+			h.takesFrom[name] = true
 		}
-		removed, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
-		if err != nil {
-			return nil, err
-		}
-		for _, hash := range removed {
-			left[hash] = true
-		}
-		named += len(removed)
 	}
 	if named >= manyJobs {
 		return new(handling), nil
 	}
-	return h, h.addFeeds(v, &t, left)
+	h.feeds = t.feeds(v, waiting)
+	return h, nil
 }
 
-// addFeeds records the keys that have got jobs. left has the elements that the write has removed without a pop.
-func (h *handling) addFeeds(v *visit, t *traffic, left stranded) error {
+// destinations has the key in which each new element has arrived, by the hash of that element.
+type destinations map[uint64]keyName
+
+func (t *traffic) arrived() (destinations, error) {
+	arrived := destinations{}
 	for _, c := range t.arrivals {
 		added, err := contentOnlyIn(c.After, c.Before, c.DB, c.Key)
 		if err != nil {
-			return err
+			return nil, err
 		}
+		for _, hash := range added {
+			arrived[hash] = keyName{c.DB, string(c.Key)}
+		}
+	}
+	return arrived, nil
+}
+
+// follow adds the other keys in which the removed elements of a key have arrived to a set, and counts the elements that are gone.
+func (d destinations) follow(from keyName, removed []uint64, reached map[keyName]bool) (gone int) {
+	for _, hash := range removed {
+		if to, found := d[hash]; found && to != from {
+			reached[to] = true
+		} else {
+			gone++
+		}
+	}
+	return gone
+}
+
+// feeds returns the keys that have got jobs. waiting has those that have got some without a pop.
+func (t *traffic) feeds(v *visit, waiting map[keyName]bool) (feeds []feed) {
+	for _, c := range t.arrivals {
 		fed := feed{groupKey: groupKey{v.group, keyName{c.DB, string(c.Key)}}}
-		if !t.pops || c.Taken || slices.ContainsFunc(added, func(hash uint64) bool { return left[hash] }) {
+		if !t.pops || c.Taken || waiting[fed.keyName] {
 			fed.mover = v.Client.String()
 		}
-		h.feeds = append(h.feeds, fed)
+		feeds = append(feeds, fed)
 	}
-	return nil
+	return feeds
 }
 
 // acknowledges reports whether an LREM or ZREM has removed jobs in progress.

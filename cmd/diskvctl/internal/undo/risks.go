@@ -14,7 +14,7 @@ func (u *Undo) noteRisks() error {
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)
 		u.noteEarlierValues(e)
-		for _, note := range []func(*entry) error{u.noteReturningJobs, u.notePopped, u.noteRedelivery, u.noteLostDeadlines} {
+		for _, note := range []func(*entry) error{u.noteReturningJobs, u.notePopped, u.noteReserved, u.noteRedelivery, u.noteLostDeadlines} {
 			if err := note(e); err != nil {
 				return e.unreadable(err)
 			}

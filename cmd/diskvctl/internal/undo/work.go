@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
@@ -82,7 +83,7 @@ func (f *workFilter) remark() string {
 
 // observeTaken records the elements that a worker has taken in a write which the undo takes back.
 func (p *plan) observeTaken(v *visit, e *entry, c *history.Change) error {
-	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream || !c.Taken && !c.Named {
+	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream || !c.Taken && !c.Named && !losesRange(c) {
 		return nil
 	}
 	if !c.Taken {
@@ -92,7 +93,7 @@ func (p *plan) observeTaken(v *visit, e *entry, c *history.Change) error {
 		}
 	}
 	taken, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
-	if len(taken) < manyJobs || c.Taken && !slices.ContainsFunc(v.commands(), isScript) { // a script may empty a queue with pops
+	if len(taken) < manyJobs || !c.Taken || !slices.ContainsFunc(v.commands(), isScript) { // a script may empty a queue with pops
 		e.popped = append(e.popped, taken...)
 	}
 	return err
@@ -111,6 +112,24 @@ func (u *Undo) notePopped(e *entry) error {
 	})
 	if len(again) > 0 {
 		u.tally.find(e.risk(RunAgain, len(again), "workers have taken %s that it gets back, so those jobs will run again", cli.Count(len(again), "element")))
+	}
+	return err
+}
+
+// noteReserved tells of the jobs in progress that return. An acknowledgement of an absent job leaves no trace, so they may be finished.
+// The queues of BullMQ and Celery have notes of their own.
+func (u *Undo) noteReserved(e *entry) error {
+	if !e.shrank || e.deletes() || e.copies || len(e.popped) > 0 || e.queue != nil {
+		return nil
+	}
+	_, fed := u.plan.work.fed[feed{groupKey: groupKey{e.first.Group, keyName{int(e.db), e.key}}}]
+	if !fed && !jobs.IsReservedSet(e.key, e.before) {
+		return nil
+	}
+	returning, err := e.returningContent()
+	if len(returning) > 0 {
+		u.tally.find(e.risk(RunAgain, len(returning), "it gets back %s that workers had taken; jobs that were in progress will run again, "+
+			"also those that a worker has finished since", cli.Count(len(returning), "job")))
 	}
 	return err
 }

@@ -1,5 +1,5 @@
-// Package jobs has all that an undo knows of BullMQ and Celery: which keys form a queue, what they need of each other, in which
-// order they return, and which jobs will run again or never.
+// Package jobs has all that an undo knows of BullMQ, Celery and Laravel: which keys form a queue, what they need of each other,
+// in which order they return, and which jobs will run again or never.
 //
 // BullMQ names its jobs by a counter. If that begins anew, new jobs take the names of old ones, and an undo in place mixes
 // them up. So the counter returns first, and a queue stays away if a producer was faster. The way out is a copy under another
