@@ -114,7 +114,7 @@ func (l *lost) positionAt(s *loss, g *stream.GroupContent) stream.ID {
 	return changes[i].last
 }
 
-// noteMissed tells of the returning entries that a present group had not read at their loss, and has passed since.
+// noteMissed tells of the returning entries that a present group had not read or not acknowledged at their loss, and has passed since.
 func (e *entry) noteMissed(g *stream.GroupContent) {
 	l := e.lost
 	slices.SortFunc(l.positions[string(g.Name)], func(a, b position) int { return a.compare(b.moment) })
@@ -122,14 +122,19 @@ func (e *entry) noteMissed(g *stream.GroupContent) {
 	rewind := g.Last
 	for i := range l.losses {
 		read := l.positionAt(&l.losses[i], g)
+		pending := l.losses[i].forgottenBy(g)
 		for _, words := range l.losses[i].returning {
 			id, _ := stream.ParseID(words[1], 0)
-			if !read.Less(id) || g.Last.Less(id) {
+			if !read.Less(id) && !pending[id] || g.Last.Less(id) {
 				continue
 			}
 			missed = append(missed, id)
-			if read.Less(rewind) {
-				rewind = read
+			before := read
+			if pending[id] {
+				before, _ = id.Previous()
+			}
+			if before.Less(rewind) {
+				rewind = before
 			}
 		}
 	}
@@ -140,13 +145,34 @@ func (e *entry) noteMissed(g *stream.GroupContent) {
 	}
 }
 
+// forgottenBy returns the entries that were pending at the loss, and that a present group does not get back as pending.
+func (s *loss) forgottenBy(g *stream.GroupContent) map[stream.ID]bool {
+	former := findGroup(s.groups, g.Name)
+	if former == nil || regainsPosition(g, former) {
+		return nil
+	}
+	ids := map[stream.ID]bool{}
+	for _, p := range former.Pending {
+		ids[p.ID] = true
+	}
+	for _, p := range g.Pending {
+		delete(ids, p.ID)
+	}
+	return ids
+}
+
+// regainsPosition reports whether a merge gives a group its former position and pending entries. g is nil if it is absent.
+func regainsPosition(g, former *stream.GroupContent) bool {
+	return g == nil || len(g.Pending) == 0 && g.Last.Less(former.Last)
+}
+
 // pendingAgain is the text for entries whose acknowledgement may have come while they were absent, which leaves no trace.
 const pendingAgain = "consumer group %.100q gets %d of its entries back as pending or unread, so they will run again, also those that a consumer has finished since"
 
 // notePending tells of the pending entries that a merge returns with their group.
 func (e *entry) notePending(former *stream.GroupContent, present *stream.Content) {
 	g := findGroup(present.Groups, former.Name)
-	returns := g == nil || len(g.Pending) == 0 && g.Last.Less(former.Last)
+	returns := regainsPosition(g, former)
 	if n := len(former.Pending); returns && n > 0 {
 		e.notes = append(e.notes, e.risk(RunAgain, n, pendingAgain, former.Name, n).alone())
 	}
