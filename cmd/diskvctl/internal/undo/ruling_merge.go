@@ -18,11 +18,12 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 		return err
 	}
 	advice, plain := u.adviceForFields(e, fields)
+	accepted := fields.isWhole() || u.Fields && !fields.keeps && (e.unit == nil || u.Partial) // as the first run has
 	switch {
 	case u.Fields && plain:
 		u.replaceFields(e, fields)
 		return nil
-	case fields.wasUndone && fields.isWhole() && len(fields.returning) == 0 && (u.Fields || !e.shrank):
+	case fields.wasUndone && accepted && len(fields.returning) == 0 && (u.Fields || !e.shrank):
 		e.outcome = isDone
 		return nil
 	}
