@@ -127,6 +127,19 @@ func (g *graph) requireCopies(run []*entry, d *derivations) error {
 // mayDropValues reports whether the write of a key may remove something.
 func (e *entry) mayDropValues() bool { return e.isPending() && !e.onlyAdds() && e.now.Exists() }
 
+// droppedContent returns hashes of what the write of a key removes. The return of fields removes only the values that it replaces.
+func (e *entry) droppedContent() (hashes []uint64, _ error) {
+	if !e.merges {
+		return contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))
+	}
+	for _, field := range e.lost.elements {
+		if present := e.fields.present[nameOf(e.lostType, field)]; present != nil {
+			hashes = append(hashes, maphash.Bytes(contentSeed, present[1]))
+		}
+	}
+	return hashes, nil
+}
+
 // requireFormerKeys lets a key lose a moved value only if each former key of that value gets it back.
 func (g *graph) requireFormerKeys(run []*entry) error {
 	explain := because(say("it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected; " + adviceCopies))
@@ -159,7 +172,7 @@ func (g *graph) requireFormerKeys(run []*entry) error {
 		}
 	}
 	for _, e := range slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return !e.mayDropValues() }) {
-		dropped, err := contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))
+		dropped, err := e.droppedContent()
 		if err != nil {
 			return err
 		}
