@@ -280,6 +280,9 @@ func (u *Undo) replaceFields(e *entry, p *fieldPlan) {
 		keeps := say("--fields only returns its former fields, and leaves what the selected writes have added; " + adviceInto)
 		e.notes = append(e.notes, keeps.and(e.deadlineAdvice()).on(e, Conflict))
 	}
+	if !e.mayCompare() {
+		e.note(Note, "its fields return only while no client writes it, so pause its writers if it is busy")
+	}
 	if p.leftOut > 0 {
 		e.noteRisk(Omitted, p.leftOut, "--fields leaves out %s that a client has written since; "+adviceInto, cli.Count(p.leftOut, "field"))
 	}
