@@ -63,7 +63,8 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 	case !change.Existed && !change.Gone:
 		c.effect.CountKey(change.Before.Key(), -1)
 	}
-	if j.LostRange && change.Existed && change.Loss.Bytes >= keyspace.FewBytes {
+	losesRange := j.LostRange && j.Gained < 0 // a range that moves to a list frees bytes too
+	if losesRange && change.Existed && change.Loss.Bytes >= keyspace.FewBytes {
 		c.effect.CountTrim(change.Before.Key(), change.Before.Size(), change.Loss.Bytes)
 	}
 	c.effect.Freed += change.Loss.Bytes

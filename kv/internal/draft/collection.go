@@ -32,6 +32,7 @@ type Collection struct {
 	stored   keyspace.Item // at the opening; zero: none
 	opened   int           // entries at the opening, or at the last Save
 	inPlace  bool
+	members  int  // elements at that time
 	replaces bool // the entries may stem from other keys
 }
 
@@ -56,7 +57,10 @@ func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
 // Of returns the value of an item that is no string.
 func Of(c *command.Call, it keyspace.Item) Collection {
 	entries := it.Entries()
-	return Collection{C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: entries, stored: it, opened: entries.Len()}
+	return Collection{
+		C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: entries, stored: it,
+		opened: entries.Len(), members: elementsOf(it.Kind(), &entries),
+	}
 }
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
@@ -228,6 +232,7 @@ func (v *Collection) Save(events ...string) {
 		c.ShareTrees()
 	}
 	v.countTaken(events)
+	v.countGained()
 	if v.Len() > 0 {
 		var old command.Replaced
 		if v.replaces {
@@ -278,6 +283,23 @@ func (v *Collection) countTaken(events []string) {
 	if v.Len() == 0 {
 		v.C.Note(v.Key, keyspace.Popped)
 	}
+}
+
+// countGained counts the elements by which a possible queue has grown or shrunk.
+func (v *Collection) countGained() {
+	before := v.members
+	v.members = elementsOf(v.Kind, &v.Entries)
+	if v.Kind != keyspace.TypeHash && !v.replaces {
+		v.C.Space.Journal.Gained += v.members - before
+	}
+}
+
+// elementsOf returns the number of some entries, without the index of a sorted set.
+func elementsOf(kind keyspace.Type, entries *seq.Seq) int {
+	if kind == keyspace.TypeZSet {
+		return entries.Len() - FirstRank(entries)
+	}
+	return entries.Len()
 }
 
 func isPop(event string) bool { return strings.Contains(event, "pop") }

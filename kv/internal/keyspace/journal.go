@@ -45,6 +45,7 @@ type Journal struct {
 	Taken         int   // about the elements that have left lists, sets, sorted sets and streams; see package deletions
 	Unlisted      int   // those of Taken that SREM has removed
 	Named         int   // and those of ZREM and LREM
+	Gained        int   // the elements that those types have gained, minus the lost ones
 	Trimmed       bool  // a list has lost elements that no client has received
 	LostRange     bool  // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
 	Renamed       int64 // the bytes of the items that have got other names
@@ -276,6 +277,7 @@ func (s *Space) ForgetChanges() {
 	j.Trimmed = false
 	j.Unlisted = 0
 	j.Named = 0
+	j.Gained = 0
 	j.Renamed = 0
 	j.records = 0
 	j.added = 0
