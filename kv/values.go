@@ -128,6 +128,21 @@ func (h *valuesHost) Items(key []byte) iter.Seq[keyspace.Item] {
 	}
 }
 
+func (h *valuesHost) ByDatabase(key []byte) iter.Seq2[int, keyspace.Item] {
+	id := shard.Of(key)
+	return func(yield func(int, keyspace.Item) bool) {
+		for db := range h.store.space.DBs {
+			d := h.store.space.DBs[db].Shards[id]
+			if d == nil {
+				continue
+			}
+			if it, ok := d.Lookup(key); ok && !yield(db, it) {
+				return
+			}
+		}
+	}
+}
+
 func (h *valuesHost) Indexed() bool           { return !h.store.indexes.Empty() }
 func (h *valuesHost) MayDrop(key []byte) bool { return h.store.indexes.MayDrop(key) }
 

@@ -384,6 +384,7 @@ func (v *values) status(reloading bool) cold.Status {
 		Salvaging: v.salvage != nil,
 	}
 	if v.machine != nil {
+		s.LostIn, s.MissingIn = v.fetcher.Databases()
 		s.Stats = v.machine.Stats()
 	} else {
 		s.On = reloading // the dropped state has had values on disk

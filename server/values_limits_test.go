@@ -81,6 +81,7 @@ func TestLostValueIsAFindingUntilItsKeyIsWritten(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g, c := startWithPages(t, func(o *server.Options) { o.HTTP = "127.0.0.1:0" })
 		site := "http://" + g.nodes[0].HTTPAddr()
+		c.pipeline("SET secret sound", "SELECT 3")
 		c.args("SET", "secret", strings.Repeat("x", 16<<10))
 		c.setPages(64)
 		c.do("SAVE")
@@ -93,7 +94,7 @@ func TestLostValueIsAFindingUntilItsKeyIsWritten(t *testing.T) {
 			}
 		}
 		require.Contains(t, c.do("GET secret"), "-IOERR ")
-		g.awaitInfo(0, `values_lost_keys:"secret"`)
+		g.awaitInfo(0, `values_lost_keys:"secret" (in database 3)`)
 		require.NotContains(t, awaitPage(t, nil, site+"/cluster.json", `"kind":"values_lost"`), "secret")
 		require.Equal(t, "OK", c.do("SET secret new"))
 		c.eventually("INFO diskv", "values_lost_keys", false)

@@ -23,7 +23,14 @@ func TestTopShowsSlowCommands(t *testing.T) {
 func TestTopPrintsTheKeysOfTheGroupOnce(t *testing.T) {
 	t.Parallel()
 	g := inproc.Start(t, 3)
-	g.Do(0, "RPUSH", "queue:\x1b[2J", "a", "b")
+	g.Do(g.Leader(), "RPUSH", "queue:\x1b[2J", "a", "b")
 	retried(t, `(?s) 1 +1 +queue:<id> +queue:\\x1b\[2J\n.*\n2 +0 +- .* list +queue:\\x1b\[2J\n\n`, at(t, g.Addrs...), "top", "--count=1")
 	retried(t, `"name": "queue:.*",\s+"type": "list"`, at(t, g.Addrs...), "top", "--interval=1ms", "--json")
+}
+
+func TestTopSaysThatAnAbsentMemberHidesItsPrograms(t *testing.T) {
+	t.Parallel()
+	g := inproc.Start(t, 3)
+	g.Stop(2)
+	retried(t, `hidden: they need an answer from each member`, at(t, g.Addrs...), "top", "--count=1")
 }

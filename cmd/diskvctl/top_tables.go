@@ -29,6 +29,11 @@ func (t *topRun) readTables(ctx context.Context, s *clusterStatus) *top.Report {
 			continue
 		}
 		members := slices.DeleteFunc(slices.Clone(g.probed), func(m member) bool { return m.err != nil })
+		if len(members) < len(g.probed) {
+			adding.Lock()
+			sum.Add(&top.Report{Needs: []string{needsAnswers}})
+			adding.Unlock()
+		}
 		scanner := t.scannerOf(members)
 		for _, m := range members {
 			asking.Go(func() {
@@ -67,8 +72,8 @@ func (t *topRun) scannerOf(members []member) string {
 	return best.address
 }
 
-// needsRelease stands among the needs of a report for a member that lacks the command.
-const needsRelease = "release 0.7 at each member"
+// These stand among the needs of a report for a member that lacks the command, and for one that has not answered.
+const needsRelease, needsAnswers = "release 0.7 at each member", "an answer from each member"
 
 func (t *topRun) askTables(ctx context.Context, address string, withKeys bool) *top.Report {
 	command := []string{top.Command}

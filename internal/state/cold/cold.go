@@ -106,6 +106,8 @@ type Machine interface {
 	// Find returns a fetch for a value that some member has lost, or nil if its key has changed. It has its Value
 	// already if that is in memory.
 	Find(Name) *Fetch
+	// Database returns the number of the database that has such a value on disk, or 0 if none has.
+	Database(Name) int
 	// Saved returns the search in [Config.Snapshots], or nil. It outlives the machine.
 	Saved() Search
 	// Rerun returns the search that computes values from the newest of [Config.Snapshots] and the log after it. It passes over the

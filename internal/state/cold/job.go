@@ -16,11 +16,14 @@ type Status struct {
 	LostKeys []string // the first keys whose values no member can read
 	// MissingKeys are the first keys whose values no member had at the last attempt, although some may have been behind.
 	MissingKeys []string
-	SpillError  error // of the last spill, or nil
-	WritesWait  bool  // for a spill
-	Hung        bool  // a read, or a spill for which writes wait, makes no progress
-	Reloading   bool  // the log needs a value that the others no longer have, so the member waits for a snapshot of the leader
-	Salvaging   bool  // the log needs a lost value, so the member repairs its other values, and then ends
+	// LostIn and MissingIn have the database of each of those keys.
+	LostIn, MissingIn []int
+
+	SpillError error // of the last spill, or nil
+	WritesWait bool  // for a spill
+	Hung       bool  // a read, or a spill for which writes wait, makes no progress
+	Reloading  bool  // the log needs a value that the others no longer have, so the member waits for a snapshot of the leader
+	Salvaging  bool  // the log needs a lost value, so the member repairs its other values, and then ends
 
 	AcceptsBacklog bool // the member is Reloading, and has the memory to vote for further entries
 }

@@ -30,6 +30,8 @@ type Host interface {
 	Shards() iter.Seq[keyspace.Handle]
 	// Items yields all items with a key.
 	Items(key []byte) iter.Seq[keyspace.Item]
+	// ByDatabase yields the items with a key that clients see, each with the number of its database.
+	ByDatabase(key []byte) iter.Seq2[int, keyspace.Item]
 	// Declared yields the items that an encoded command names and is likely to load. nil stands for the running command.
 	Declared(command []byte) iter.Seq[keyspace.Item]
 	// HoldBack is [cold.Machine.HoldBack].
@@ -210,4 +212,14 @@ func (v *Values) Find(name cold.Name) *cold.Fetch {
 		return f
 	}
 	return nil
+}
+
+// Database implements [cold.Machine].
+func (v *Values) Database(name cold.Name) int {
+	for db, it := range v.host.ByDatabase(name.Key) {
+		if it.Cold() && it.Changed() == name.Slot && v.files.table.Fetch(it).Sum == name.Sum {
+			return db
+		}
+	}
+	return 0
 }

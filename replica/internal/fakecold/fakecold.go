@@ -170,6 +170,9 @@ func (m *Machine) Find(n cold.Name) *cold.Fetch {
 	return f
 }
 
+// Database returns the only database.
+func (m *Machine) Database(cold.Name) int { return 0 }
+
 // Saved searches the Snapshot.
 func (m *Machine) Saved() cold.Search {
 	return func(names []cold.Name) [][]byte {

@@ -258,3 +258,14 @@ func (f *Fetcher) LostKeys() (keys []string) {
 	}
 	return keys
 }
+
+// Databases returns the database of each key of [Fetcher.LostKeys], and of [Fetcher.MissingKeys].
+func (f *Fetcher) Databases() (lost, missing []int) {
+	for _, v := range f.lost {
+		lost = append(lost, f.machine.Database(v.name))
+	}
+	for _, v := range f.missing {
+		missing = append(missing, f.machine.Database(v.name))
+	}
+	return lost, missing
+}

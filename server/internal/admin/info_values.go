@@ -47,12 +47,24 @@ func (s *Service) infoValues(w *strings.Builder, st *node.Status) {
 		field(w, "values_damage", upstream.Line(st.Files.ValueDamage))
 	}
 	if len(v.LostKeys) > 0 {
-		field(w, "values_lost_keys", strings.Trim(fmt.Sprintf("%.200q", v.LostKeys), "[]"))
+		field(w, "values_lost_keys", quoteKeys(v.LostKeys, v.LostIn))
 	}
 	if len(v.MissingKeys) > 0 && st.Files.ValueDamage != "" {
-		field(w, "values_missing_keys", strings.Trim(fmt.Sprintf("%.200q", v.MissingKeys), "[]"))
+		field(w, "values_missing_keys", quoteKeys(v.MissingKeys, v.MissingIn))
 	}
 	if v.SpillError != nil {
 		field(w, "values_spill_error", upstream.Line(v.SpillError.Error()))
 	}
+}
+
+// quoteKeys lists some keys. It names each database but the first, because an operator must not delete a sound key of the same name.
+func quoteKeys(keys []string, databases []int) string {
+	var words []string
+	for i, key := range keys {
+		words = append(words, fmt.Sprintf("%.200q", key))
+		if i < len(databases) && databases[i] != 0 {
+			words = append(words, fmt.Sprintf("(in database %d)", databases[i]))
+		}
+	}
+	return strings.Join(words, " ")
 }
