@@ -18,7 +18,8 @@ import (
 // workFilter keeps the work of workers out of a selection.
 type workFilter struct {
 	skips   bool
-	fed     map[feed]history.Position // the first work of each
+	fed     map[feed]history.Position     // the first work of each
+	popped  map[groupKey]history.Position // the first pop from each key
 	skipped int
 	first   *Write // of the skipped ones
 }
@@ -37,7 +38,11 @@ type feed struct {
 
 func newWorkFilter(o *Options) workFilter {
 	s := o.Selection
-	return workFilter{skips: (o.Merge || s.SeeksRemovals()) && !namesWrites(s), fed: map[feed]history.Position{}}
+	return workFilter{
+		skips:  (o.Merge || s.SeeksRemovals()) && !namesWrites(s),
+		fed:    map[feed]history.Position{},
+		popped: map[groupKey]history.Position{},
+	}
 }
 
 // namesWrites reports whether a selection asks for certain writes or their author, and so is no search.
@@ -57,11 +62,7 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 	if !selecting {
 		return nil
 	}
-	for _, fed := range h.feeds {
-		if _, known := f.fed[fed]; !known {
-			f.fed[fed] = v.Position
-		}
-	}
+	f.learn(h, v.Position)
 	for range v.Selected(p.selection) {
 		f.skipped++
 		if f.first == nil {
@@ -70,6 +71,20 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 		break
 	}
 	return nil
+}
+
+// learn records the keys that work has fed or popped for the first time.
+func (f *workFilter) learn(h *handling, at history.Position) {
+	for _, fed := range h.feeds {
+		if _, known := f.fed[fed]; !known {
+			f.fed[fed] = at
+		}
+	}
+	for _, key := range h.popped {
+		if _, known := f.popped[key]; !known {
+			f.popped[key] = at
+		}
+	}
 }
 
 // remark tells of the skipped writes, or returns "".
