@@ -65,6 +65,7 @@ type observations struct {
 	lostType kv.Type
 	fields   *fieldLog // nil unless a selected write has replaced a field
 	popped   []uint64  // hashes of the elements that workers have taken in writes which the undo takes back
+	drops    drops     // nil unless a stream has some
 	late     *Write    // the first write of a client that the shown plan lacks
 
 	removals  int   // selected writes that have deleted it

@@ -71,6 +71,11 @@ func (p *plan) observeElements(v *visit, at *event, e *entry, c *history.Change,
 			return err
 		}
 	}
+	if selected || e.lost != nil {
+		if err := e.observeDrops(v, at.moment, c); err != nil {
+			return err
+		}
+	}
 	if e.lost == nil {
 		return nil
 	}

@@ -184,7 +184,7 @@ func (u *Undo) noteMerge(e *entry) error {
 	}
 	u.noteLaterTrims(e, &st)
 	if e.lostType == kv.TypeStream {
-		return e.noteGroups()
+		return e.noteGroups(&st)
 	}
 	if e.lostType != kv.TypeList {
 		return nil

@@ -16,7 +16,7 @@ import (
 // returns groups to their former ones. Both can hide entries from a group, so the plan names these.
 
 // noteGroups names the consumer groups that will not get the entries of a merge, or that it moves.
-func (e *entry) noteGroups() error {
+func (e *entry) noteGroups(st *standing) error {
 	present, err := streamOf(e.now)
 	if err != nil {
 		return err
@@ -30,7 +30,7 @@ func (e *entry) noteGroups() error {
 	for _, g := range present.Groups {
 		passed := countUpTo(entries, g.Last)
 		e.passed += passed
-		e.noteMissed(&g)
+		e.noteMissed(&g, e.drops.of(&g, st))
 		former := findGroup(e.lost.renewed, g.Name)
 		if former == nil {
 			continue
@@ -50,7 +50,7 @@ func (e *entry) noteGroups() error {
 
 // streamOf returns the content of a stream, and an empty one for any other value.
 func streamOf(v kv.Value) (*stream.Content, error) {
-	if !v.Exists() || v.Type() != kv.TypeStream {
+	if !isStream(v) {
 		return new(stream.Content), nil
 	}
 	item, err := v.Load()
@@ -115,22 +115,24 @@ func (l *lost) positionAt(s *loss, g *stream.GroupContent) stream.ID {
 }
 
 // noteMissed tells of the returning entries that a present group had not read or not acknowledged at their loss, and has passed since.
-func (e *entry) noteMissed(g *stream.GroupContent) {
+// dropped has the entries that it no longer has pending, without an acknowledgement.
+func (e *entry) noteMissed(g *stream.GroupContent, dropped map[stream.ID]bool) {
 	l := e.lost
 	slices.SortFunc(l.positions[string(g.Name)], func(a, b position) int { return a.compare(b.moment) })
 	var missed []stream.ID
 	rewind := g.Last
 	for i := range l.losses {
 		read := l.positionAt(&l.losses[i], g)
-		pending := l.losses[i].forgottenBy(g)
+		forgotten := l.losses[i].forgottenBy(g)
 		for _, words := range l.losses[i].returning {
 			id, _ := stream.ParseID(words[1], 0)
-			if !read.Less(id) && !pending[id] || g.Last.Less(id) {
+			wasPending := forgotten[id] || dropped[id] && !read.Less(id)
+			if !read.Less(id) && !wasPending || g.Last.Less(id) {
 				continue
 			}
 			missed = append(missed, id)
 			before := read
-			if pending[id] {
+			if wasPending {
 				before, _ = id.Previous()
 			}
 			if before.Less(rewind) {
