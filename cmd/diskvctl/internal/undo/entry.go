@@ -76,6 +76,7 @@ type observations struct {
 	exchanged   bool // one write has removed elements, and has also changed it in a way that no merge takes back
 	gained      bool // a selected write has done more than remove
 	firstGained bool // the first one has
+	dropped     bool // a selected write has removed a part of a stream that no merge returns, such as a group
 	persisted   bool // a later write has removed its deadline, and has kept its value
 	redated     bool // a later write has given it a deadline, and has kept its value
 	previewed   bool // it has a later write that the preview of the command has seen

@@ -48,7 +48,7 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		if err != nil {
 			return err
 		}
-		s.gained = edit.gained
+		s.gained = edit.gained || edit.dropped
 		p.observeSelected(v, at, e, c, edit)
 	}
 	if isFirst && !s.foreign {
@@ -113,6 +113,7 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change,
 	}
 	v.gains = v.gains || edit.gained && v.byClient()
 	e.gained = e.gained || edit.gained
+	e.dropped = e.dropped || edit.dropped
 	mayMerge := !p.copying && !p.overwriting
 	if e.fields == nil && mayMerge && hasFields(c.Before) && (edit.replaced || p.replacing) {
 		e.fields = &fieldLog{kind: c.Before.Type()}

@@ -38,7 +38,7 @@ type ruling struct {
 
 	merges     bool
 	compares   bool // a script checks those fields, in place of a guard
-	keepsGains bool // its merge leaves what the selected writes have added
+	keepsGains bool // its merge leaves what the selected writes have added, or have dropped from a stream
 	overwrites bool // its restore discards later writes
 	absent     bool // it must end up absent, and is absent
 	transient  bool // it was absent before too; see transient.go

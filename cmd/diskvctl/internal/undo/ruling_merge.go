@@ -146,7 +146,7 @@ func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 		return nil
 	}
 	e.merges = returns
-	e.keepsGains = e.gained
+	e.keepsGains = e.gained || e.dropped
 	if !returns {
 		e.outcome = isDone
 	}
@@ -157,7 +157,7 @@ func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 	if e.listed {
 		return nil
 	}
-	if e.gained {
+	if e.keepsGains {
 		keeps := say("--merge only returns its lost elements, and leaves what the selected writes have added or replaced; " + adviceInto)
 		e.notes = append(e.notes, keeps.and(e.deadlineAdvice()).on(e, Conflict))
 	}
