@@ -30,16 +30,19 @@ type traffic struct {
 	removals []history.Change // of elements
 	arrivals []history.Change // see gainsJobs
 	pops     bool
-	discards bool // it has deleted a key that is no lock
+	discards bool // it has deleted a key that is neither a lock nor a batch
 }
 
 // trafficOf sorts the changes of a write. A flush or the deletion of many keys has no traffic.
 func trafficOf(v *visit) (t traffic) {
 	deleted := 0
+	batches := batchFinder{visit: v}
 	for c := range v.Changes() {
+		batch := batches.isBatch(&c)
+		c.Taken = c.Taken || batch
 		if c.Deleted {
 			deleted++
-			t.discards = t.discards || !jobs.IsLock(string(c.Key))
+			t.discards = t.discards || !batch && !jobs.IsLock(string(c.Key))
 		}
 		if c.Flushed || deleted >= manyJobs {
 			return traffic{}

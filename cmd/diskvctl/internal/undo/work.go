@@ -98,7 +98,10 @@ func (f *workFilter) remark() string {
 
 // observeTaken records the elements that a worker has taken in a write which the undo takes back.
 func (p *plan) observeTaken(v *visit, e *entry, c *history.Change) error {
-	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream || !c.Taken && !c.Named && !losesRange(c) {
+	if !c.Before.Exists() || c.Before.Type() == kv.TypeStream {
+		return nil
+	}
+	if mayBeWork := c.Taken || c.Named || c.Discarded && isQueueType(c.Before.Type()); !mayBeWork {
 		return nil
 	}
 	if !c.Taken {
