@@ -55,7 +55,14 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 		return nil
 	}
 	h, err := f.handlingOf(v)
-	if err != nil || !h.isWork() {
+	if err != nil {
+		return err
+	}
+	isWork := h.isWork()
+	if !isWork && p.selection.SeeksRemovals() { // any other selection also has the write that took the lock
+		isWork, err = releasesLock(v)
+	}
+	if !isWork {
 		return err
 	}
 	v.selected = false
