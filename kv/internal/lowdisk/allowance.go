@@ -95,6 +95,7 @@ type record struct {
 // Allowance has the waste since a disk became low. The zero value has none.
 type Allowance struct {
 	wasted  int64 // by all sources without a reserve
+	refused int64 // the part of wasted with the effect Refused
 	pending int64 // bytes of the large calls that have passed, and are not charged yet
 	sources map[Source]record
 
@@ -109,6 +110,9 @@ func (a *Allowance) left() int64 { return max(Size, a.free/wasteShare) - a.waste
 // IsSpent reports whether a source must stay out of the log.
 func (a *Allowance) IsSpent(from Source, free Space) bool {
 	limit := max(a.left(), floor)
+	if from.Effect == Refused && a.refused >= Refused.ceiling() { // each further producer would cost the workers more space
+		limit = floor
+	}
 	switch {
 	case from.Effect.isReserved():
 		limit = from.Effect.reserve(free)

@@ -85,6 +85,14 @@ func TestOnlyTheScriptsThatHaveWastedMuchAreBarred(t *testing.T) {
 	require.Equal(t, None, a.Judge(newScript("new", 20_000), space))
 }
 
+func TestRefusedProducersShareOneCeiling(t *testing.T) {
+	var a Allowance
+	a.Measure(180<<20, 0)
+	for i, want := range []int{4096, 64, 64, 64} {
+		require.Equal(t, want, untilBarred(&a, callOf(fmt.Sprint(i), 1024), Outcome{Refused: true}))
+	}
+}
+
 func TestRefusedResultsBarNoSmallerOnes(t *testing.T) {
 	var a Allowance
 	untilBarred(&a, callOf("finish", 20_000), Outcome{Refused: true})

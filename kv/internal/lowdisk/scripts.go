@@ -59,6 +59,7 @@ func (a *Allowance) ChargeCall(c *Call, o Outcome) {
 	excess := c.excess(o)
 	switch {
 	case o.Refused:
+		a.refused += int64(c.Bytes)
 		a.chargeScripts(c, Refused, int64(c.Bytes))
 		return
 	case o.Works && a.plenty:
