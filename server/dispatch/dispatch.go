@@ -92,8 +92,11 @@ func (d *Dispatcher) TakeBlocked() (change int) {
 
 // Holds implements [replica.Dispatcher].
 func (d *Dispatcher) Holds() bool {
-	return d.Waiters.Draining() || d.Waiters.Owes() || d.HandOver && !d.takesAnyWrite()
+	return d.Waiters.Draining() || d.Waiters.Owes() || d.AwaitsSuccessor()
 }
+
+// AwaitsSuccessor reports whether requests wait for the end of a handover.
+func (d *Dispatcher) AwaitsSuccessor() bool { return d.HandOver && !d.takesAnyWrite() }
 
 // takesAnyWrite reports whether a low disk has space for writes that nobody examines. A short one may rewrite a large value file.
 func (d *Dispatcher) takesAnyWrite() bool {

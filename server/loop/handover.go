@@ -11,7 +11,8 @@ import (
 // majority without it has space. So each member notes since when that is the case, and refuses nothing for that disk at first.
 //
 //  1. The leader waits for reports of later measurements. Members that share its disk would otherwise pass the leadership round.
-//  2. Meanwhile it takes writes as far as its disk allows, and holds the others; see [dispatch.Dispatcher.HandOver].
+//  2. Meanwhile it takes writes as far as its disk allows. If it must hold them, it waits only for objections, because a client that
+//     times out would repeat its write.
 //  3. If it still leads after handoverPatience, all members refuse, and it tries again at that interval.
 type handover struct {
 	needed  bool
@@ -25,6 +26,8 @@ const (
 	// remeasuredAfter is the time after which each member has measured its disk again. They do that once a second.
 	remeasuredAfter  = 1100 * time.Millisecond
 	handoverPatience = 5 * time.Second
+	// objectedAfter is the time in which a member measures its disk for the leader's report, and says that it is low too.
+	objectedAfter = 300 * time.Millisecond
 )
 
 // measured takes a measurement. ownIsLow means that this member's disk is low.
@@ -45,13 +48,17 @@ func (h *handover) measured(rd *round, ownIsLow bool) {
 	h.excuses = rd.now < h.since+handoverPatience
 }
 
-// run begins the transfer when it is due.
-func (h *handover) run(rd *round) {
+// run begins the transfer when it is due. urgent means that writes wait for it.
+func (h *handover) run(rd *round, urgent bool) {
 	r := rd.replica
 	if !h.needed || rd.now < h.tryAt || !rd.leading() || h.leader != r.Identity().Index {
 		return
 	}
-	successors := r.MajorityWithSpace(h.leader, h.since+remeasuredAfter)
+	reportedSince := h.since + remeasuredAfter
+	if urgent && rd.now >= h.since+objectedAfter {
+		reportedSince = 0
+	}
+	successors := r.MajorityWithSpace(h.leader, reportedSince)
 	if successors == 0 {
 		return
 	}

@@ -171,7 +171,7 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 // driver can publish both before Follow answers a blocked client.
 func (l *Loop) Output() replica.Output {
 	rd := l.look()
-	l.disk.handover.run(rd)
+	l.disk.handover.run(rd, l.waiters.dispatcher.AwaitsSuccessor())
 	if rd.hasWholeStore() {
 		l.mover.run(rd)
 	}

@@ -63,24 +63,43 @@ func TestALeaderWithALowDiskHandsOver(t *testing.T) {
 	require.Equal(t, 1, g.refusing())
 }
 
-func TestWritesWaitForTheSuccessorOfANearlyFullLeader(t *testing.T) {
-	g := newRig(t, setup{size: 3})
-	first, follower := g.leader(), g.follower()
-	onlyFirst := func(m *member) replica.Resources {
-		if m == first {
+// nearlyFill leaves a leader too little space for writes, and returns the disks of its group.
+func nearlyFill(leader *member) func(*member) replica.Resources {
+	leader.do("SET", "registers", "its origin")
+	leader.input(func() {
+		leader.r.SetResources(replica.Resources{FreeDisk: leastDisk, LeastDisk: leastDisk})
+		leader.Measured(leastDisk/32, leastDisk)
+	})
+	return func(m *member) replica.Resources {
+		if m == leader {
 			return replica.Resources{FreeDisk: leastDisk / 32}
 		}
 		return diskOf(false)
 	}
-	first.do("SET", "registers", "its origin")
-	first.input(func() {
-		first.r.SetResources(replica.Resources{FreeDisk: leastDisk, LeastDisk: leastDisk})
-		first.Measured(leastDisk/32, leastDisk)
-	})
+}
+
+func TestWritesWaitForTheSuccessorOfANearlyFullLeader(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	g.measure(1, func(*member) replica.Resources { return diskOf(false) })
+	g.drops = func(e paxos.Envelope) bool {
+		_, takeover := e.Message.(paxos.Takeover)
+		return takeover
+	}
+	first, follower := g.leader(), g.follower()
+	onlyFirst := nearlyFill(first)
 	own, other := first.submit(encode("INCR", "own")), follower.submit(encode("INCR", "other"))
-	g.run(tick)
-	g.measure(1, onlyFirst)
+	g.measure(3, onlyFirst)
 	require.False(t, own.done || other.done)
+}
+
+func TestANearlyFullLeaderHandsOverInHalfASecond(t *testing.T) {
+	g := newRig(t, setup{size: 3})
+	g.measure(1, func(*member) replica.Resources { return diskOf(false) })
+	first, follower := g.leader(), g.follower()
+	onlyFirst := nearlyFill(first)
+	own, other := first.submit(encode("INCR", "own")), follower.submit(encode("INCR", "other"))
+	g.run(500 * time.Millisecond)
+	require.True(t, own.done && other.done)
 	g.measure(3, onlyFirst)
 	require.NotSame(t, first, g.leader())
 	require.Equal(t, ":1", own.reply, "its disk is spared only behind its last write")

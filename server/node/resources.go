@@ -64,14 +64,16 @@ func (n *Node) followHeadroom(r *replica.Replica) {
 type neededDisks struct {
 	leader        paxos.ReplicaID
 	known         bool
+	leaderIsLow   bool
 	majorityIsLow bool
 }
 
-// followMajority asks for a measurement when the leader changes, or the majority begins or ceases to need a low disk. Only a
+// followMajority asks for a measurement when the leader or its disk changes, or the majority begins or ceases to need a low disk. Only a
 // measurement renews the verdict.
 func (n *Node) followMajority(r *replica.Replica) {
 	var present neededDisks
 	present.leader, present.known, _ = r.Leader()
+	present.leaderIsLow = present.known && r.ReportsLowDisk(present.leader)
 	_, present.majorityIsLow = r.LowDisk()
 	if present != n.neededDisks {
 		n.headroom.ask()
