@@ -43,11 +43,14 @@ func TestTopFindsPrefixesAndQueues(t *testing.T) {
 		g := steadyGroup(t, 1)
 		c := g.dial(0)
 		c.args("EVAL", `for i = 1, 2000 do
-			redis.call('set', 'user:'..i..':cart', string.rep('v', 200))
-			redis.call('zadd', 'board', i, 'member'..i)
+			redis.call('set', 'user:'..i..':cart', string.rep('v', 4000))
+			redis.call('zadd', 'board', i, string.rep('m', 600)..i)
 		end`, "0")
-		c.pipeline("RPUSH jobs a b c", "XADD log 1 f v", "XADD log 2 f v")
-		c.pipeline("XADD events 1 f v", "XADD events 2 f v", "XADD events 3 f v", "XADD events 4 f v",
+		large := strings.Repeat("v", 1100<<10) // only a queue in memory has a length, and one of this size never moves to the disk
+		c.args("RPUSH", "jobs", "a", "b", large)
+		c.args("XADD", "log", "1", "f", large)
+		c.args("XADD", "events", "1", "f", large)
+		c.pipeline("XADD log 2 f v", "XADD events 2 f v", "XADD events 3 f v", "XADD events 4 f v",
 			"XGROUP CREATE events fast $", "XGROUP CREATE events slow 1")
 		r := c.top()
 		require.Equal(t, "user:<id>:cart", r.Prefixes[0].Name)

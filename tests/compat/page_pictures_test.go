@@ -33,7 +33,7 @@ func TestPicturesOfTheStatusPage(t *testing.T) {
 	_, err := members[0].Do("ACL", "SETUSER", "ada", "on", ">sesame", "+@all")
 	require.NoError(t, err)
 	p := startBrowser(t).open("http://" + members[0].HTTP + "/")
-	p.logIn("ada:sesame")
+	p.logIn()
 	shoot := func(name, selector, text string) {
 		p.awaitText(selector, text)
 		p.shoot(name)

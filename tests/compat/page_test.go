@@ -163,7 +163,7 @@ func TestStatusPageShowsTextAsText(t *testing.T) {
 	p.awaitText("#state", "Writes refused")
 	p.awaitText("#slow", "get")
 	require.NotContains(t, p.text("#slow"), "onclick")
-	p.logIn("ada:sesame")
+	p.logIn()
 	p.awaitText("#slow", "<b onclick=alert(1)>&amp;")
 	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
 	p.requireQuiet()
@@ -179,7 +179,7 @@ func TestStatusPageShowsTheNamesOfKeysAsText(t *testing.T) {
 	p := startBrowser(t).open("http://" + g.Members[0].HTTP + "/")
 	p.awaitText("#largest", "Names of keys are hidden")
 	require.Equal(t, "0", p.eval("document.querySelectorAll('#largest table').length"))
-	p.logIn("ada:sesame")
+	p.logIn()
 	p.awaitText("#largest", evil)
 	require.Equal(t, "0", p.eval("document.querySelectorAll('[onclick]').length"))
 	p.requireFit()
@@ -219,11 +219,11 @@ func TestStatusPageShowsBackupsDeletionsAndUndos(t *testing.T) {
 	p.requireQuiet()
 }
 
-// logIn adds credentials to all later requests.
-func (p *page) logIn(credentials string) {
+// logIn adds the credentials of the user ada to all later requests.
+func (p *page) logIn() {
 	p.b.t.Helper()
 	p.call("Network.enable", nil, nil)
-	header := "Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+	header := "Basic " + base64.StdEncoding.EncodeToString([]byte("ada:sesame"))
 	p.call("Network.setExtraHTTPHeaders", map[string]any{"headers": map[string]string{"Authorization": header}}, nil)
 }
 
@@ -281,7 +281,7 @@ func TestStatusPageAnswersTheQuestionsOnCall(t *testing.T) {
 	})
 	p := startBrowser(t).open("http://" + m.HTTP + "/")
 	p.awaitText("#oncall", "a password and +client|list and +scan")
-	p.logIn("ada:sesame")
+	p.logIn()
 	for i, text := range []string{"user:<id>:cart", "never", "importer" + evil, "queue:" + evil} {
 		p.awaitText(fmt.Sprintf("#oncall > :nth-child(%d)", i+1), text)
 	}
