@@ -98,6 +98,8 @@ func TestANearlyFullLeaderHandsOverInHalfASecond(t *testing.T) {
 	first, follower := g.leader(), g.follower()
 	onlyFirst := nearlyFill(first)
 	own, other := first.submit(encode("INCR", "own")), follower.submit(encode("INCR", "other"))
+	g.run(tick)
+	first.input(func() { first.r.SetResources(replica.Resources{FreeDisk: leastDisk / 32, LeastDisk: leastDisk}) })
 	g.run(500 * time.Millisecond)
 	require.True(t, own.done && other.done)
 	g.measure(3, onlyFirst)

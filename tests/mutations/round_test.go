@@ -52,7 +52,7 @@ var ofRounds = []mutation{
 		"server/loop", "TestWritesWaitForTheSuccessorOfANearlyFullLeader"},
 	{"a low disk loses the results of its last writes", "paxos/spare.go",
 		"if member.next <= member.owed", "if !MUTANT && member.next <= member.owed",
-		"server/loop", "TestWritesWaitForTheSuccessorOfANearlyFullLeader"},
+		"server/loop", "TestANearlyFullLeaderHandsOverInHalfASecond"},
 	{"a proxy stays with a low disk", "internal/redis/proxy/members.go",
 		"return other.lowDisk &&", "return !MUTANT && other.lowDisk &&",
 		"internal/redis/proxy", "TestAProxyLeavesALowDiskForAMemberWithSpace"},
