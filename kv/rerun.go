@@ -21,6 +21,7 @@ import (
 // wait at an earlier command for another damaged value. Nobody could go on, and nobody could send a copy. So a worker repeats the log on
 // a scratch store, without the keys that are damaged here. That store may be wrong in any way, because a value leaves it only if it
 // matches the peer's checksum. It therefore also does without search indexes, and without the keys that do not fit into its memory.
+// It then cannot compute a value that depends on another key.
 type rerun struct {
 	group     shard.GroupID // at slot 0
 	snapshots cold.Snapshots

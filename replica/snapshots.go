@@ -12,6 +12,9 @@ import (
 // reads the log after it, and repeats the work of its commands. Without snapshots the log would fill the
 // disk, and each restart would take longer than the last. So a snapshot is due when the log or the work has
 // outgrown the data. The limits grow with the data, and so the cost of snapshots stays a small share of both.
+//
+// A snapshot loads on all cores, but the log replays on one, because each command may depend on the one before. More frequent
+// snapshots would shorten that replay, but would slow down imports, moves and bulk writes.
 type snapshots struct {
 	opts    *Options
 	machine *machine

@@ -13,7 +13,17 @@ import (
 )
 
 // Go compiles all methods of a generic type again in each package that can reach it through fields and the signatures of methods,
-// even private ones. One btree.BTreeG in the store thus costs several CPU seconds in each build; see docs/dev/testing.md.
+// even private ones. One btree.BTreeG in the store thus costs several CPU seconds in each build, as make bench-build shows.
+//
+//	instead of                                         write
+//	methods on a generic type                          generic functions, as for lua.pool
+//	a field of type btree.BTreeG                       an ordered.Tree, and ordered.Of(tree).Get(key)
+//	a field of type atomic.Pointer                     an atomicptr.To, and atomicptr.Load(&field)
+//	a sync.Map in a struct that many packages reach    a map and a mutex
+//	a sort of package slices, where speed is no issue  one of internal/anysort, which all types share
+//
+// A small function for errors or reports with hundreds of callers also compiles faster with go:noinline. So does a large table,
+// if a function returns it and the constructors of its entries have that directive.
 
 // libraryGenerics are the generic types of libraries that have many methods, or many uses.
 var libraryGenerics = []string{"atomic.Pointer", "btree.BTreeG", "btree.FreeListG"}

@@ -31,6 +31,8 @@ const maxArrived = 256
 
 // chunkMemory recycles the memory of a snapshot's chunks; see [transport.Buffer]. The replica uses bytes in their order, and once.
 // So a buffer is free when its last byte is sent or written. Any other one is left to the garbage collector. Only the loop may use it.
+//
+// As garbage, the buffers would cost more than the copy itself, because each collection visits every key.
 type chunkMemory struct {
 	reads   [paxos.MaxReplicas]lent[readBuffer] // the last one for each member
 	arrived []lent[transport.Buffer]

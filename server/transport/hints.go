@@ -21,6 +21,9 @@ import (
 //
 // A hint lasts as long as its connection, and proves nothing: see [search]. Only a group with a secret uses hints,
 // because otherwise anyone could give them.
+//
+// These still wait for DNS: a member of release 0.4 that dials, the other groups of a sharded cluster, clients, and a member behind NAT
+// if no hint can be dialled. Without TLS, an acceptor of release 0.4 or behind destination NAT refuses the proof for a hint.
 
 // addressTable has an IP address for each index, or the zero value. It is the body of a frame of kindAddresses:
 //

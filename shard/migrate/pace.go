@@ -11,6 +11,8 @@ import (
 // So the size of its steps follows the load. In an idle group, chunks are large, and several are in flight. Beside
 // requests, one chunk at a time takes about as long as a write does anyway. A move rests only between two batches,
 // when no shard is frozen.
+//
+// A leader counts only the commands that it runs itself, so it does not notice reads at its followers.
 
 // Load is what a leader knows about the demands on its group.
 type Load struct {

@@ -7,6 +7,10 @@
 // looks for every acknowledged write afterwards. The test that drains and loses nodes runs first, and alone.
 //
 // A whole run fails if the manual has a block of commands that no test has run.
+// After a run, tests/kubernetes/rig/up.sh bash gives a shell with kubectl and helm on a new cluster.
+//
+// The cluster has no storage driver, so only the claim of a volume grows. Nothing enforces a NetworkPolicy or reads a ServiceMonitor,
+// and helm template with kubectl apply --prune stands in for Argo CD. SIGKILL leaves empty cgroups and a temporary directory, named diskv-k8s-*.
 package kubernetes
 
 import (

@@ -66,6 +66,21 @@
 //   - The shardmasters keep the first addresses of a group, and the address of a free place leads to
 //     another member.
 //   - A group of a cluster raises its feature level without waiting for the shardmasters.
+//   - A blocking command always waits through the replica, so a wait that server gives directly to the dispatcher is not covered.
+//     The simulation chooses the logged reads of a pipeline by itself.
+//   - min-replicas-to-write and DEBUG SET-ACTIVE-EXPIRE are never set. Members measure their disks at each heartbeat.
+//   - No client waits until the groups have copied a script or a user.
+//   - No member defragments its heap, because no seed repeats its addresses.
+//   - No command exhausts its working memory, and no long read loses its immutable view of the keys.
+//   - In runs with leases, clock rates differ by a tenth at most, and a member always notices that it was suspended.
+//   - Value files are damaged at all members but one, and at all of them only after the last client has ended. Neither that nor
+//     a failed read happens at a single node, or while the members change. Long reads and shard moves do not see these faults.
+//   - A member that cannot read its log at a start sends its questions without delay or loss, unless the link is cut.
+//     Lasting bad blocks occur only in the tests of server, wal and datadir.
+//   - Runs that change the members have no clock jumps, diverging states or lost majority.
+//   - After a rollback to an old copy, the full checks apply only if the other members will recognise that copy.
+//   - A group that accepts the chunks of a migration out of order may pass 40 seeds. A leader that counts a lost disk's request
+//     for a read index is not caught at all. The tests of kv and paxos catch both.
 //
 // The same seed, number of operations and kind of run give the same run, event by event, on
 // every machine. Result.Trace proves it.

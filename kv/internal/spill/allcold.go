@@ -16,6 +16,9 @@ import (
 // A member waits for a value of the shelf as for one of a real file. Its snapshots have whole values, and its figures count no file.
 //
 // Tests of real files are left alone. When a member gets the setting, it takes all values off its shelf.
+//
+// These values stay in memory even with the tag: those over 1 MiB, hashes whose fields expire, short strings that a command has edited,
+// keys that a shard move has brought, and all that follow the first 256 MiB.
 
 // shelfNumber is the number of the shelf in the table of files. No spill reaches it.
 const shelfNumber = math.MaxUint32

@@ -3,6 +3,12 @@
 // A read never changes the B-tree: loaded items live in a cache, so reads cause no writes to the disk and clone no shard. A write
 // stores an ordinary item. A job on a view later moves such items into files, and replaces those that have not changed by stubs. The
 // same walk counts the live bytes of each file, so FLUSHALL, an undo or a shard move needs no bookkeeping.
+//
+// A memory-mapped file would be faster for cached pages. But Go's garbage collector waits for a thread that is in a page fault, so one
+// slow read would stop the heartbeats. A storage engine such as Pebble would repeat the index of the keys, and bring its own checkpoints
+// and goroutines, which the simulation cannot drive.
+//
+// Less than 32 MiB of data never spills, which keeps the lab's limits on disk use.
 package spill
 
 import (

@@ -12,6 +12,9 @@ import (
 // Each member has its own files, so a value that has rotted here is sound elsewhere. The member asks all peers by the value's
 // name, and trusts none of them: the copy must match its own checksum. A load asks once. Its user decides what follows a failure,
 // because a query can wait for a newer state, and a command of the log cannot.
+//
+// A long read on an immutable view cannot run again, so it gets an error if all peers have changed its key. Each walk over the keys
+// repairs only a few MiB, so a repair suits the loss of some files, but not that of most.
 
 // Failure is the outcome of a load without a value. With neither Lost nor Newer, another attempt may succeed.
 type Failure struct {

@@ -7,6 +7,7 @@ import "time"
 // Beside requests, a step gets a multiple of the time that it takes at best. A rest in proportion to its actual time would slow a copy
 // twice, because a busy machine makes each step longer too. So a copy keeps a share of its full speed, and under
 // a load that has taken the rest already, it does not wait at all.
+// The best time is often that of the page cache, so a copy can still keep a slow disk busy.
 type pace struct {
 	readyAt time.Duration
 

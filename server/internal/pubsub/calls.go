@@ -11,6 +11,9 @@ import (
 // A script gets its counts before it has its place in the log. If a SUBSCRIBE returned meanwhile, the script could see a later
 // write of that subscriber, and still count 0. So a subscription is confirmed only after the earlier calls of all members have ended.
 // It does not wait for a call that stands still, as during an election.
+//
+// Meanwhile the subscriber gets all messages, also those of scripts that have not counted it. Withholding these would leave gaps between
+// the messages of one publisher, because the members learn of a subscriber at different moments.
 type Calls struct {
 	mu     sync.Mutex
 	open   int      // calls that have begun since the last fence

@@ -20,6 +20,7 @@ import (
 
 // The output of a job reaches the operator as the log of its pod. But a kubelet rotates that log at 10 MiB, and serves only
 // the newest file. So a job leaves a checksum of its output in its termination message, which no rotation touches.
+// The output includes the tool's messages, so a job does not suit an export of data.
 
 // TerminationLog is the file whose content becomes the termination message of a container.
 const TerminationLog = "/dev/termination-log"

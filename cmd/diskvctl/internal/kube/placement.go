@@ -13,6 +13,10 @@ import (
 // CheckPlacement returns an error if the cluster lacks nodes for more members, or for their new rules. It lets the scheduler place
 // a small pod for each member. That needs no right to read nodes, heeds taints, and gives an autoscaler its chance.
 // For each new member it then places a pod of the full size.
+//
+// The check cannot tell whether new volumes can be bound. Rules that refer to other pods get no trial, because the members would count
+// against it. For larger requests, the pods request only the difference, and may get other nodes than the members. So the check can pass
+// although a member's own node is too small. Under Argo CD, larger requests are not checked.
 func (c *Change) CheckPlacement(ctx context.Context, r *Release, now *Installed) error {
 	if c.PlacementWait == 0 {
 		return nil
