@@ -67,11 +67,25 @@ func (p *Pool) markWaiting() {
 	}
 }
 
-// CloseIfGivenUp closes the connection if its client has given up in an outage. It returns [Conn.Closed]. Any goroutine may call it.
-func (c *Conn) CloseIfGivenUp() (closed bool) {
+// CloseIfGivenUp closes the connection if its client has given up. A proxy that hangs up revokes its operations, so for those any end
+// counts: a member that thaws finds the round and the end together. Any goroutine may call it.
+func (c *Conn) CloseIfGivenUp(operations bool) {
+	if c.Closed() {
+		return
+	}
+	c.unmarkIfHeard()
+	waited := c.waiting.sentBytes.Load() != 0
+	if (waited || operations) && c.Gone() {
+		c.closed.Store(true) // its own goroutine closes the socket, which may block
+		c.polling.recall()
+	}
+}
+
+// unmarkIfHeard removes the mark of a client that has sent more since.
+func (c *Conn) unmarkIfHeard() {
 	sent := c.waiting.sentBytes.Load()
-	if sent == 0 || c.Closed() {
-		return c.Closed()
+	if sent == 0 {
+		return
 	}
 	further := c.BytesIn() + int64(c.raw.Unread()) - sent
 	if transport.IsEncrypted(c.socket) {
@@ -79,9 +93,5 @@ func (c *Conn) CloseIfGivenUp() (closed bool) {
 	}
 	if further > 0 {
 		c.waiting.sentBytes.CompareAndSwap(sent, 0)
-	} else if c.Gone() {
-		c.closed.Store(true) // its own goroutine closes the socket, which may block
-		c.polling.recall()
 	}
-	return c.Closed()
 }

@@ -366,7 +366,7 @@ const morePops = 16
 func (b *batch) submit(r *replica.Replica) {
 	b.mostBytes = max(b.mostBytes, b.replyBytes)
 	b.left, b.replyBytes, b.writeBytes = 0, 0, 0
-	b.conn.CloseIfGivenUp()
+	b.conn.CloseIfGivenUp(b.hasOperations())
 	if b.killed() { // while the batch was on its way, or parked
 		b.usePart(0)
 		b.wake(0)

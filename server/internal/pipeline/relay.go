@@ -93,3 +93,13 @@ func (p *Pipeline) refuse(cmd *command.Command) {
 func (b *blockingCall) keptForProxy() bool {
 	return b.session.Relay && b.req.Command.Session.IsValid()
 }
+
+// hasOperations reports whether a proxy has numbered one of the requests.
+func (b *batch) hasOperations() bool {
+	for i := 0; b.session.Relay && i < len(b.reqs); i++ {
+		if b.reqs[i].isOfProxy() {
+			return true
+		}
+	}
+	return false
+}

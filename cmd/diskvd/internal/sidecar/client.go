@@ -103,8 +103,19 @@ func closeWrite(socket net.Conn) {
 	}
 }
 
+// discardUnsent lets the close of a socket reset it, if bytes are still on their way. A member that is frozen or cut off would
+// otherwise get a round that the proxy has given up, and its end only later.
+func discardUnsent(socket net.Conn) {
+	if tcp, ok := socket.(*net.TCPConn); ok && !host.SocketOf(tcp).Delivered() {
+		_ = tcp.SetLinger(0)
+	}
+}
+
 func (c *client) replaceLink(address string) {
 	if c.link != nil {
+		if !c.core.Pinned() {
+			discardUnsent(c.link.socket)
+		}
 		c.link.end()
 		c.link = nil
 	}
