@@ -39,6 +39,24 @@ func TestASilentMemberDelaysCommandsOnce(t *testing.T) {
 	})
 }
 
+func TestAMemberWithoutSignsOfLifeDelaysNotEvenTheFirstCommand(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"PUBSUB NUMSUB a", "PUBLISH a hello"} {
+		bubble.Test(t, func(t *testing.T) {
+			g := waitingGroup(t)
+			frozen, c := g.follower(), g.dial(g.leader())
+			path := strings.TrimPrefix(g.nodes[frozen].Addr(), "unix:")
+			g.stop(frozen)
+			l, err := sockets.Listen("unix", path)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = l.Close() })
+			newMute(t, l)
+			time.Sleep(answerWait / 2)
+			requireQuick(t, c, answerWait/2, line)
+		})
+	}
+}
+
 // answerWait is the time that a group of waitingGroup gives another member for an answer.
 const answerWait = time.Second
 

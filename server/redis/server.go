@@ -124,6 +124,7 @@ func (srv *Server) openServices() {
 	srv.duties = duty.New(n, srv.metrics, &srv.traffic)
 	n.OnIndexDropped(srv.metrics.CountOverrun) // to the operator, it is an FT.CREATE that was refused late
 	srv.subscribers = pubsub.NewCounts(n, srv.broker)
+	srv.router.WatchSilence(srv.subscribers.Directory.HasFallenSilent)
 	srv.listener = pubsub.NewListener(n, srv.broker)
 	srv.replicas = replicas.NewHub(n, srv.router, srv.settings)
 	srv.aclLog = auth.NewLog(&srv.settings.Denials, &srv.traffic.Denied)

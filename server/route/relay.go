@@ -81,17 +81,16 @@ func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.Request
 // Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
 // It returns the number of receivers of each message at the members that answer in time.
 func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
-	return rt.BeginRelay(addrs, commands)(func() bool { return false })
+	return rt.BeginRelay(addrs, commands)()
 }
 
-// BeginRelay is [Router.Relay] in two steps, of which the first never blocks. await ends its wait early once hasSilent says that some
-// member has been silent for a while already. Otherwise a publisher that has just come from that member would wait for it a second time.
-func (rt *Router) BeginRelay(addrs []string, commands [][]byte) (await func(hasSilent func() bool) []int64) {
+// BeginRelay is [Router.Relay] in two steps, of which the first never blocks.
+func (rt *Router) BeginRelay(addrs []string, commands [][]byte) (await func() []int64) {
 	r := &receipt{receivers: make([]int64, len(commands)), done: make(chan struct{})}
 	awaits := rt.queueRelayed(addrs, commands, relayed{receipt: r})
-	return func(hasSilent func() bool) []int64 {
+	return func() []int64 {
 		if awaits {
-			r.await(rt.relayPatience(), hasSilent)
+			rt.awaitMembers(r.done, func() []string { return rt.relays.owing(addrs, r) })
 		}
 		receivers, late := rt.relays.endWait(addrs, r)
 		for _, addr := range late {
@@ -101,18 +100,16 @@ func (rt *Router) BeginRelay(addrs []string, commands [][]byte) (await func(hasS
 	}
 }
 
-// await waits for the replies.
-func (r *receipt) await(patience time.Duration, hasSilent func() bool) {
-	for left := patience; left > 0; left -= relayPause {
-		select {
-		case <-r.done:
-			return
-		case <-time.After(min(left, relayPause)):
-		}
-		if hasSilent() {
-			return
-		}
-	}
+// owes reports whether a receipt lacks a reply of the member.
+func (to *relay) owes(r *receipt) bool {
+	return r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r })
+}
+
+// owing returns the members that still owe a reply.
+func (all *relays) owing(addrs []string, r *receipt) []string {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return !all.byAddr[addr].owes(r) })
 }
 
 // endWait marks the members that still owe a reply as late. It returns the receivers so far, and those members.
@@ -120,7 +117,7 @@ func (all *relays) endWait(addrs []string, r *receipt) (receivers []int64, late 
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, addr := range addrs {
-		if to := all.byAddr[addr]; r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r }) {
+		if to := all.byAddr[addr]; to.owes(r) {
 			to.late = true
 			late = append(late, addr)
 		}
@@ -244,25 +241,31 @@ func (rt *Router) AskSiblings(args [][]byte) []resp.Value { return rt.AskMembers
 // AskMembers asks other members about their own clients, as with PUBSUB. A member that does not
 // answer in time, or is silent already, has a zero reply.
 func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
-	deadline := time.Now().Add(rt.relayPatience())
-	ctx, cancel := context.WithDeadline(rt.ctx, deadline)
-	defer cancel()
 	replies := make([]resp.Value, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
-		if rt.relays.isSilent(addr) {
-			continue
+		if !rt.relays.isSilent(addr) {
+			asking.Go(func() { replies[i] = rt.askMember(addr, args) })
 		}
-		asking.Go(func() {
-			var err error
-			replies[i], err = rt.relays.links.call(ctx, addr, args)
-			if overdue := time.Since(deadline); err != nil && overdue >= 0 && overdue < ownStall {
-				rt.noteSilence(addr)
-			}
-		})
 	}
 	asking.Wait()
 	return replies
+}
+
+func (rt *Router) askMember(addr string, args [][]byte) (reply resp.Value) {
+	ctx, cancel := context.WithCancel(rt.ctx)
+	deadline, done := time.Now().Add(rt.relayPatience()), make(chan struct{})
+	go func() {
+		defer close(done)
+		reply, _ = rt.relays.links.call(ctx, addr, args)
+	}()
+	ended := rt.awaitMembers(done, func() []string { return []string{addr} })
+	cancel()
+	<-done
+	if !ended && reply.Kind == 0 && time.Since(deadline) < ownStall {
+		rt.noteSilence(addr)
+	}
+	return reply
 }
 
 // ownStall is the delay of a timeout that shows that this member has stood still, and not the other one.

@@ -43,6 +43,7 @@ type Router struct {
 	reportLinks  *outbound     // for the status page
 	reporting    chan struct{} // has a token for each request on reportLinks
 	relays       relays
+	fallenSilent atomicptr.To[func(paxos.ReplicaID) bool] // see WatchSilence; nil: none
 	sessions     *onceSessions
 	cut          atomicptr.To[cutChunk] // large chunk on its way to another group; nil: none
 	identities   *identities

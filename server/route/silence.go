@@ -4,12 +4,52 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"diskv/internal/atomicptr"
+	"diskv/paxos"
 )
 
 // A frozen or partitioned member neither answers nor refuses. Commands that ask all members, such as PUBSUB NUMSUB and
 // CLIENT LIST, would each wait for it, and applications send them on the connections that carry their other traffic.
 // So only the first command waits. Later ones leave the member out, while a task asks it again and again. That task always
 // has a question at the member, so a thawed one counts again at once.
+//
+// Even the first command waits only briefly for a member whose signs of life have ended. Its client may have just come
+// from that member, and would wait for it a second time.
+
+// lookInterval is the time between two looks at those signs of life, and so the shortest wait.
+const lookInterval = 25 * time.Millisecond
+
+// WatchSilence sets the function that tells whether the signs of life of another member have ended.
+func (rt *Router) WatchSilence(hasFallenSilent func(paxos.ReplicaID) bool) {
+	atomicptr.Store(&rt.fallenSilent, &hasFallenSilent)
+}
+
+func (rt *Router) mayAnswer(addr string) bool {
+	v, hasFallenSilent := rt.View(), atomicptr.Load(&rt.fallenSilent)
+	for id := range rt.siblings(v).All() {
+		if v.Addr(id) == addr && hasFallenSilent != nil {
+			return !(*hasFallenSilent)(id)
+		}
+	}
+	return true
+}
+
+// awaitMembers waits until done closes, and returns whether it has. It gives up after relayPatience, or when all members
+// that owe a reply have fallen silent.
+func (rt *Router) awaitMembers(done <-chan struct{}, owing func() []string) bool {
+	for left := rt.relayPatience(); left > 0; left -= lookInterval {
+		select {
+		case <-done:
+			return true
+		case <-time.After(min(left, lookInterval)):
+		}
+		if !slices.ContainsFunc(owing(), rt.mayAnswer) {
+			break
+		}
+	}
+	return false
+}
 
 // noteSilence leaves a member out until it answers.
 func (rt *Router) noteSilence(addr string) {

@@ -73,7 +73,7 @@ func (b *broker) followStore() {
 		store.Listen(func(p kv.Publication) {
 			if store == b.store {
 				b.last = b.last.NextInLog(store.Slot())
-				b.deliver(b.last, string(p.Channel), string(p.Payload))
+				b.deliver(resume.Label{ID: b.last}, string(p.Channel), string(p.Payload))
 			}
 		})
 	}
@@ -132,19 +132,24 @@ func (b *broker) relay(arrive func(*broker)) {
 
 // publish publishes the next plain message on a channel.
 func (b *broker) publish(channel string) {
-	id := b.ring.Next()
 	b.published[channel]++
-	payload := channel + "@" + strconv.FormatUint(uint64(id.Source), 36) + ":" + strconv.Itoa(b.published[channel])
-	b.deliver(id, channel, payload)
-	b.relay(func(other *broker) { other.deliver(id, channel, payload) })
+	payload := channel + "@" + strconv.FormatUint(uint64(b.ring.Own().Source), 36) + ":" + strconv.Itoa(b.published[channel])
+	b.spread(resume.Turn{}, channel, payload)
 }
 
-func (b *broker) deliver(id resume.ID, channel, payload string) {
-	b.ring.Expect(id)
+// spread delivers a plain message at all brokers.
+func (b *broker) spread(turn resume.Turn, channel, payload string) {
+	label := resume.Label{ID: b.ring.Next(), Turn: turn}
+	b.deliver(label, channel, payload)
+	b.relay(func(other *broker) { other.deliver(label, channel, payload) })
+}
+
+func (b *broker) deliver(label resume.Label, channel, payload string) {
+	b.ring.Expect(label.ID)
 	b.reportNews()
 	stream, number := parsePayload(payload)
 	b.seen[stream] = max(b.seen[stream], number)
-	m := resume.Message{ID: id, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload)}
+	m := resume.Message{Label: label, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload)}
 	for _, l := range b.followers {
 		if copies := l.subs.appendCopies(nil, &m); len(copies) > 0 {
 			l.answer(copies)
@@ -169,7 +174,7 @@ func (s *subscriptions) appendCopies(dst []byte, m *resume.Message) []byte {
 	if len(dst) == start {
 		return dst
 	}
-	return resume.AppendMark(dst, m.ID)
+	return resume.AppendMark(dst, m.Label)
 }
 
 // subscribe executes PSUBSCRIBE with one pattern.

@@ -140,11 +140,14 @@ func (l *link) send(requests []byte) {
 	})
 }
 
-// take takes a command at the member. A subscriber sends nothing else meanwhile, so its commands need no place in a batch.
+// take takes a command at the member. Subscribers and publishers send nothing else meanwhile, so their commands need no place in a batch.
 func (l *link) take(r *replica.Replica, words [][]byte) {
 	prefix, args := relay.Cut(words)
 	switch {
 	case l.quitting:
+	case string(args[0]) == "PUBLISH":
+		l.s.brokerOf(l.at).spread(prefix.Turn, string(args[1]), string(args[2]))
+		l.answer([]byte(":1\r\n"))
 	case !bytes.EqualFold(args[0], []byte("PSUBSCRIBE")):
 		l.inbox = append(l.inbox, l.prepare(r, words))
 	case !r.Serves():

@@ -1,6 +1,9 @@
 package sim
 
 import (
+	"strconv"
+	"strings"
+
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
 )
@@ -10,6 +13,8 @@ import (
 //   - The numbers rise, so no message comes twice or out of its order.
 //   - They rise by one, unless the proxy has counted a gap in between. With --close-on-gap they always do.
 //   - No message had reached its member before the subscription.
+//
+// The plain messages of an application pass several members, so only one rule applies: an unanswered one never follows a later one.
 
 var (
 	channels = []string{"news", "notes", "other"}
@@ -45,6 +50,36 @@ func (s *sidecar) startPubSub() {
 	})
 	s.runPublisher()
 	s.runSubscriber()
+	s.unanswered = make(map[string]bool)
+	s.runMessenger()
+}
+
+// messengerStream begins the name of the stream of such an application.
+const messengerStream = "plain"
+
+// runMessenger publishes plain messages. A turn names only the last ones that were given up, so it leaves at the second failure.
+func (s *sidecar) runMessenger() {
+	a := s.connect()
+	a.successor = s.runMessenger
+	stream := messengerStream + strconv.FormatUint(s.dice.Uint64(), 36)
+	number, failures := 0, 0
+	var next func()
+	next = func() {
+		if failures == 2 {
+			a.leave()
+			return
+		}
+		number++
+		payload := stream + ":" + strconv.Itoa(number)
+		a.send(a.add(nil, "PUBLISH news "+payload, func(reply resp.Value) {
+			if reply.Kind == resp.KindInt && reply.Int == 0 {
+				s.w.mark("proxy: message given up")
+				s.unanswered[payload] = true
+				failures++
+			}
+		}), next)
+	}
+	a.send(a.add(nil, "HELLO 3", ignore), next)
 }
 
 func (s *sidecar) drawChannel() string { return channels[s.dice.IntN(len(channels))] }
@@ -100,6 +135,11 @@ func (a *application) hear(message resp.Value, gaps int64) {
 	last, known := topic.streams[stream]
 	excused := s.core.Status().Gaps > last.gaps && !s.core.CloseOnGap
 	switch {
+	case strings.HasPrefix(stream, messengerStream):
+		if s.unanswered[payload] && number <= last.number {
+			s.w.fail("the subscriber gets the unanswered %s after number %d", payload, last.number)
+		}
+		number = max(number, last.number)
 	case number <= topic.before[stream]:
 		s.w.fail("the subscriber gets %s from before its subscription", payload)
 	case number <= last.number:

@@ -42,16 +42,17 @@ func (c *Conn) takeFrame(push []byte) {
 	case err != nil:
 		c.breakLink("the member has sent a malformed position")
 	case frame.IsMark:
-		c.takeMark(frame.ID)
+		c.takeMark(frame.Label)
 	default:
 		c.takePosition(frame.Position)
 	}
 }
 
-func (c *Conn) takeMark(id resume.ID) {
+func (c *Conn) takeMark(label resume.Label) {
 	f := &c.link.following
-	fresh := c.cursor.Pass(id)
-	if fresh {
+	fresh := c.cursor.Pass(label.ID)
+	inOrder := c.turns.Take(label.Turn)
+	if fresh && inOrder {
 		c.send(f.held)
 	}
 	f.dropHeld()

@@ -41,7 +41,7 @@ func numbered(n uint64) resume.ID {
 	return resume.ID{Source: resume.FirstProcess, Seq: resume.Seq{Number: n}}
 }
 
-func mark(n uint64) string { return string(resume.AppendMark(nil, numbered(n))) }
+func mark(n uint64) string { return string(resume.AppendMark(nil, resume.Label{ID: numbered(n)})) }
 
 func position(latest, missed uint64) string {
 	return string(resume.Position{{Latest: numbered(latest), Missed: numbered(missed).Seq}}.AppendFrame(nil))

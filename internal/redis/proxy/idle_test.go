@@ -41,3 +41,16 @@ func TestIdleConnectionsMoveAFewAtATime(t *testing.T) {
 	require.Equal(t, 100, linked())
 	require.EqualValues(t, 99, s.Status().Resumed)
 }
+
+func TestProbesHurryForASecondWhenTheChosenMemberFails(t *testing.T) {
+	for _, state := range []string{"silent", "no"} {
+		s := newScript(t)
+		s.pass(time.Second)
+		require.Equal(t, proxy.ProbeInterval, s.Members().Interval())
+		s.setAll(state)
+		s.pass(proxy.ProbeInterval)
+		require.Less(t, s.Members().Interval(), proxy.ProbeInterval/4, "also without a waiting command")
+		s.pass(time.Second)
+		require.Equal(t, proxy.ProbeInterval, s.Members().Interval())
+	}
+}

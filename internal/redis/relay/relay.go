@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/redis/verdict"
 )
 
@@ -67,7 +68,7 @@ const maxTicket = 1 << 62
 
 // Prefix precedes the name of a command:
 //
-//	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED|DISKV.VITAL] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
+//	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED turn|DISKV.VITAL] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
 	// Resumes ends the refusals after [LongRead]. From level 0.7 the first write of a relay has it too. That tells the member that the
 	// proxy understands this refusal, and acknowledges the replies to reads. One of release 0.6 does neither.
@@ -79,9 +80,9 @@ type Prefix struct {
 	// the messages behind Cursor, for all subscriptions of the relay.
 	Follows bool
 	Cursor  []byte
-	// Awaited means that the proxy closes the relay only if it gives up this PUBLISH. The member then drops the message, which
-	// would follow later ones of its publisher.
-	Awaited bool
+	// Turn numbers a PUBLISH, unless it is zero. The proxy closes the relay only if it gives up that message. The member then drops it,
+	// because it would follow later ones of its publisher. So do the proxies that it reaches too late.
+	Turn resume.Turn
 
 	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the
 	// wait with a push of the ticket and of the IDs of an XREAD.
@@ -109,10 +110,8 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 	if p.Resumes {
 		words++
 	}
-	if p.Follows {
+	if p.Follows || p.Turn.Publisher != 0 {
 		words += 2
-	} else if p.Awaited {
-		words++
 	}
 	if p.Vital {
 		words++
@@ -123,8 +122,9 @@ func (p *Prefix) Append(dst []byte, args [][]byte) []byte {
 	}
 	if p.Follows {
 		dst = resp.AppendBulk(resp.AppendBulkString(dst, followWord), p.Cursor)
-	} else if p.Awaited {
-		dst = resp.AppendBulkString(dst, awaitedWord)
+	} else if p.Turn.Publisher != 0 {
+		var turn [resume.TurnBytes]byte
+		dst = resp.AppendBulk(resp.AppendBulkString(dst, awaitedWord), p.Turn.Append(turn[:0]))
 	}
 	if p.Vital {
 		dst = resp.AppendBulkString(dst, vitalWord)
@@ -162,9 +162,13 @@ func Cut(args [][]byte) (p Prefix, rest [][]byte) {
 		p.Follows = true
 		p.Cursor = args[1]
 		args = args[2:]
-	} else if len(args) > 1 && string(args[0]) == awaitedWord {
-		p.Awaited = true
-		args = args[1:]
+	} else if len(args) > 2 && string(args[0]) == awaitedWord {
+		turn, err := resume.ParseTurn(args[1])
+		if err != nil {
+			return Prefix{}, args
+		}
+		p.Turn = turn
+		args = args[2:]
 	}
 	if len(args) > 1 && string(args[0]) == vitalWord {
 		p.Vital = true

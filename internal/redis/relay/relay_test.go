@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 )
 
 func parse(t *testing.T, encoded []byte) [][]byte {
@@ -18,15 +19,16 @@ func parse(t *testing.T, encoded []byte) [][]byte {
 }
 
 func TestAPrefixHasItsWords(t *testing.T) {
-	command := resp.Words("BRPOP jobs 0")
+	command, turn := resp.Words("BRPOP jobs 0"), resume.Turn{Publisher: 1, Number: 2}
 	for want, prefix := range map[string]relay.Prefix{
-		"BRPOP jobs 0":                                {},
-		"DISKV.OP s 7 BRPOP jobs 0":                   {Session: []byte("s"), Seq: 7},
-		"DISKV.RESUME BRPOP jobs 0":                   {Resumes: true},
-		"DISKV.RESUME DISKV.VITAL BRPOP jobs 0":       {Resumes: true, Vital: true},
-		"DISKV.OP.FRESH s 7 BRPOP jobs 0":             {Session: []byte("s"), Seq: 7, Fresh: true},
-		"DISKV.WAIT 500 0 BRPOP jobs 0":               {Millis: 500},
-		"DISKV.WAIT 500 42 DISKV.OP s 7 BRPOP jobs 0": {Millis: 500, Ticket: 42, Session: []byte("s"), Seq: 7},
+		"BRPOP jobs 0":              {},
+		"DISKV.OP s 7 BRPOP jobs 0": {Session: []byte("s"), Seq: 7},
+		"DISKV.AWAITED " + string(turn.Append(nil)) + " BRPOP jobs 0": {Turn: turn},
+		"DISKV.RESUME BRPOP jobs 0":                                   {Resumes: true},
+		"DISKV.RESUME DISKV.VITAL BRPOP jobs 0":                       {Resumes: true, Vital: true},
+		"DISKV.OP.FRESH s 7 BRPOP jobs 0":                             {Session: []byte("s"), Seq: 7, Fresh: true},
+		"DISKV.WAIT 500 0 BRPOP jobs 0":                               {Millis: 500},
+		"DISKV.WAIT 500 42 DISKV.OP s 7 BRPOP jobs 0":                 {Millis: 500, Ticket: 42, Session: []byte("s"), Seq: 7},
 	} {
 		args := parse(t, prefix.Append(nil, command))
 		require.Equal(t, want, string(bytes.Join(args, []byte(" "))))
@@ -37,7 +39,7 @@ func TestAPrefixHasItsWords(t *testing.T) {
 }
 
 func TestAMalformedPrefixStays(t *testing.T) {
-	for _, line := range []string{"DISKV.OP s 0 PING", "DISKV.OP s x PING", "DISKV.OP s 1", "DISKV.WAIT 0 0 PING", "DISKV.WAIT 1 -1 PING", "DISKV.WAIT 1 9223372036854775807 PING"} {
+	for _, line := range []string{"DISKV.AWAITED x PING", "DISKV.OP s 0 PING", "DISKV.OP s x PING", "DISKV.OP s 1", "DISKV.WAIT 0 0 PING", "DISKV.WAIT 1 -1 PING", "DISKV.WAIT 1 9223372036854775807 PING"} {
 		prefix, rest := relay.Cut(resp.Words(line))
 		require.Zero(t, prefix, line)
 		require.Equal(t, resp.Words(line), rest)

@@ -19,11 +19,11 @@ type Progress struct {
 
 // Frame is a mark or a position on the link of a subscriber. Also in RESP2 it is a push with one string, which no message is:
 //
-//	mark      'm'  ID
+//	mark      'm'  Label
 //	position  'p'  for each source: ID of Latest, 8 number and 4 index of Missed
 type Frame struct {
 	IsMark   bool
-	ID       ID
+	Label    Label
 	Position Position
 }
 
@@ -33,9 +33,9 @@ const (
 )
 
 // AppendMark appends the frame that follows a message.
-func AppendMark(dst []byte, id ID) []byte {
-	var content [1 + IDBytes]byte
-	return appendFrame(dst, id.Append(append(content[:0], markKind)))
+func AppendMark(dst []byte, l Label) []byte {
+	var content [1 + MaxLabelBytes]byte
+	return appendFrame(dst, l.Append(append(content[:0], markKind)))
 }
 
 // AppendFrame appends the frame of the position.
@@ -61,7 +61,7 @@ func ParseFrame(push []byte) (f Frame, err error) {
 	switch r.Uint8() {
 	case markKind:
 		f.IsMark = true
-		f.ID = readID(r)
+		f.Label = readLabel(r)
 	case positionKind:
 		for r.Len() >= IDBytes+seqBytes && len(f.Position) < maxSources {
 			f.Position = append(f.Position, Progress{readID(r), readSeq(r)})

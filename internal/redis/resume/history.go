@@ -7,14 +7,14 @@ import (
 
 // Message is a published message. Its bytes never change.
 type Message struct {
-	ID      ID
+	Label
 	Shard   bool   // it was sent with SPUBLISH
 	Channel []byte // part of Body
 	Body    []byte // the channel and the payload in RESP
 }
 
 // entryBytes is the memory of a kept message beside its body, in a slice that is half full.
-const entryBytes = 192
+const entryBytes = 240
 
 // history is a queue of messages.
 type history struct {

@@ -99,3 +99,36 @@ func ParseID(b []byte) (ID, error) {
 func readID(r *wire.Reader) ID { return ID{Source(r.Uint64()), readSeq(r)} }
 
 func readSeq(r *wire.Reader) Seq { return Seq{r.Uint64(), r.Uint32()} }
+
+// Label is what a message carries beside its channel and payload.
+type Label struct {
+	ID   ID
+	Turn Turn // zero, unless a proxy has published the message
+}
+
+// MaxLabelBytes is the largest size of an encoded label.
+const MaxLabelBytes = IDBytes + TurnBytes
+
+// Append appends the ID, and the turn if there is one.
+func (l Label) Append(dst []byte) []byte {
+	dst = l.ID.Append(dst)
+	if l.Turn.Publisher == 0 {
+		return dst
+	}
+	return l.Turn.Append(dst)
+}
+
+// ParseLabel is the reverse of [Label.Append].
+func ParseLabel(b []byte) (Label, error) {
+	r := wire.NewReader(b)
+	l := readLabel(r)
+	return l, r.Close()
+}
+
+func readLabel(r *wire.Reader) Label {
+	l := Label{ID: readID(r)}
+	if r.Len() > 0 {
+		l.Turn = readTurn(r)
+	}
+	return l
+}

@@ -16,7 +16,7 @@ func plain(s Source, number uint64) ID { return ID{s, Seq{Number: number}} }
 
 func publish(r *Ring, id ID, channel string) {
 	r.Expect(id)
-	r.Add(Message{ID: id, Channel: []byte(channel)}, plenty)
+	r.Add(Message{Label: Label{ID: id}, Channel: []byte(channel)}, plenty)
 }
 
 // keeping returns a wanted ring that knows a peer, and the cursor of a new subscriber.
@@ -124,8 +124,29 @@ func TestACursorKeepsABoundedNumberOfFormerSources(t *testing.T) {
 	require.False(t, c.Pass(plain(own+maxSources, 1)))
 }
 
+func TestOnlyAMessageThatWasGivenUpAndOvertakenIsOutOfTurn(t *testing.T) {
+	var turns Turns
+	early := func(number uint64) Turn { return Turn{Publisher: 7, Number: number} }
+	later := early(5)
+	later.GiveUp(2)
+	later.GiveUp(3)
+	require.True(t, turns.Take(early(2)), "nothing has overtaken it")
+	require.True(t, turns.Take(later))
+	require.False(t, turns.Take(early(3)))
+	require.True(t, turns.Take(early(1)), "it was answered")
+	require.True(t, turns.Take(Turn{Publisher: 8, Number: 3}))
+	require.True(t, turns.Take(Turn{}))
+	later.GiveUp(5)
+	require.Equal(t, Span{5, 5}, later.GivenUp, "message 4 was answered")
+	for publisher := range uint64(2 * maxPublishers) {
+		turns.Take(Turn{100 + publisher, 2, Span{1, 1}})
+	}
+	require.LessOrEqual(t, len(turns.recent)+len(turns.older), maxPublishers)
+}
+
 var (
 	goldenID       = ID{0x0102030405060708, Seq{9, 10}}
+	goldenTurn     = Turn{13, 16, Span{14, 15}}
 	goldenPosition = Position{{goldenID, Seq{11, 12}}}
 )
 
@@ -137,7 +158,9 @@ func TestGoldenBytes(t *testing.T) {
 		return []byte(">1\r\n$" + size + "\r\n" + string(b) + "\r\n")
 	}
 	require.Equal(t, id+id, hex.EncodeToString(Cursor{goldenID, goldenID}.Append(nil)))
-	require.Equal(t, frame("21", "6d"+id), AppendMark(nil, goldenID))
+	require.Equal(t, frame("21", "6d"+id), AppendMark(nil, Label{ID: goldenID}))
+	const turn = "0d00000000000000" + "1000000000000000" + "0e00000000000000" + "0f00000000000000"
+	require.Equal(t, frame("53", "6d"+id+turn), AppendMark(nil, Label{goldenID, goldenTurn}))
 	require.Equal(t, frame("33", "70"+id+"0b00000000000000"+"0c000000"), goldenPosition.AppendFrame(nil))
 }
 
@@ -145,7 +168,15 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(goldenID.Append(nil))
 	f.Add(goldenID.Append([]byte{markKind}))
 	f.Add(goldenPosition[0].Missed.appendSeq(goldenID.Append([]byte{positionKind})))
+	f.Add(goldenTurn.Append(nil))
+	f.Add(Label{goldenID, goldenTurn}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if turn, err := ParseTurn(b); err == nil {
+			require.Equal(t, b, turn.Append(nil))
+		}
+		if label, err := ParseLabel(b); err == nil {
+			require.Equal(t, b, label.Append(nil))
+		}
 		if id, err := ParseID(b); err == nil {
 			require.Equal(t, b, id.Append(nil))
 		}
@@ -155,7 +186,7 @@ func FuzzDecoders(f *testing.F) {
 		push := appendFrame(nil, b)
 		require.True(t, IsFrame(push))
 		if frame, err := ParseFrame(push); err == nil && frame.IsMark {
-			require.Equal(t, push, AppendMark(nil, frame.ID))
+			require.Equal(t, push, AppendMark(nil, frame.Label))
 		} else if err == nil {
 			require.Equal(t, push, frame.Position.AppendFrame(nil))
 		}

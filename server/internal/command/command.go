@@ -34,7 +34,6 @@ type Request struct {
 	// that does not lead may answer it.
 	Fixed       bool
 	Fresh       bool           // a proxy's operation that has no other copy, and no write behind it
-	Awaited     bool           // a proxy's message, which is dropped if its relay has closed
 	Tentative   bool           // a write that is first tried as a read
 	OnlyCopy    bool           // an operation of a session that no other copy can execute, whoever has sent it
 	Followed    bool           // the same, but later writes of its round travel with it
@@ -51,7 +50,7 @@ type Request struct {
 	Caching     bool           // CLIENT CACHING applies to it
 	StampedAt   uint32         // the version of the directory of subscribers that has stamped it; 0: its stamp must stay
 	Behind      int            // number of the connection's early replies that precede its own
-	MessageID   *resume.ID     // of a message that another member has relayed; nil: none
+	Message     *resume.Label  // of a message from a proxy or another member; nil: none
 	Stats       *monitor.CommandStats
 	Begun       time.Duration // uptime
 }

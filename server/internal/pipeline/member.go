@@ -81,7 +81,7 @@ type Router interface {
 	Answering(addrs []string) []string
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
-	BeginRelay(addrs []string, commands [][]byte) (await func(hasSilent func() bool) []int64)
+	BeginRelay(addrs []string, commands [][]byte) (await func() []int64)
 	RelayLater(addrs []string, command []byte)
 
 	HasPrograms() bool

@@ -80,8 +80,11 @@ func (e *executor) deliver(messages []*request) {
 	switch {
 	case e.session.Forwarded:
 		e.deliverRelayed(messages, receivers)
-	case !messages[0].Awaited || !e.conn.Gone():
+	case messages[0].Message == nil:
 		e.deliverOwn(messages, receivers)
+	case !e.conn.Gone(): // a proxy awaits them
+		e.deliverOwn(messages, receivers)
+		e.member.Subscribers.Directory.AwaitLeaving()
 	}
 	for i, req := range messages {
 		req.outcome, req.reply = replica.Done, resp.AppendInt(nil, receivers[i])
@@ -103,11 +106,7 @@ func (e *executor) publicationOf(req *request) kv.Publication {
 // deliverRelayed delivers the messages of another member.
 func (e *executor) deliverRelayed(messages []*request, receivers []int64) {
 	for i, req := range messages {
-		var id resume.ID
-		if req.MessageID != nil {
-			id = *req.MessageID
-		}
-		receivers[i] = e.session.Broker.PublishRelayed(e.publicationOf(req), id)
+		receivers[i] = e.session.Broker.PublishRelayed(e.publicationOf(req), req.label())
 	}
 }
 
@@ -124,10 +123,10 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 	var commands [][]byte
 	publisher := e.session.Broker.BeginPublishing()
 	for i, req := range messages {
-		var id resume.ID
-		receivers[i], id = publisher.Publish(e.publicationOf(req))
+		var label resume.Label
+		receivers[i], label = publisher.Publish(e.publicationOf(req), req.label().Turn)
 		if len(others) > 0 {
-			commands = append(commands, encodeRelayed(id, req.Command.Args))
+			commands = append(commands, encodeRelayed(label, req.Command.Args))
 		}
 	}
 	if len(others) == 0 {
@@ -136,32 +135,40 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 	}
 	await := router.BeginRelay(others, commands)
 	publisher.End()
-	for i, n := range await(e.member.Subscribers.Directory.HasSilentPeer) {
+	for i, n := range await() {
 		if e.session.CountsAll() {
 			receivers[i] += n
 		}
 	}
 }
 
-// messageIDWord and an ID precede a relayed message while its member keeps messages.
-const messageIDWord = "DISKV.ID"
-
-func encodeRelayed(id resume.ID, args [][]byte) []byte {
-	if id.Source == resume.Unnamed {
-		return resp.AppendCommand(nil, args...)
+// label returns the label with which a message has come.
+func (req *request) label() resume.Label {
+	if req.Message == nil {
+		return resume.Label{}
 	}
-	var encoded [resume.IDBytes]byte
-	return resp.AppendCommand(nil, []byte(messageIDWord), id.Append(encoded[:0]), args[0], args[1], args[2])
+	return *req.Message
 }
 
-// cutMessageID removes the ID from a relayed message. It returns nil if there is none.
-func cutMessageID(args [][]byte) (_ *resume.ID, rest [][]byte) {
-	if len(args) < 3 || string(args[0]) != messageIDWord {
+// labelWord and a label precede a relayed message while its member keeps messages.
+const labelWord = "DISKV.ID"
+
+func encodeRelayed(label resume.Label, args [][]byte) []byte {
+	if label.ID.Source == resume.Unnamed {
+		return resp.AppendCommand(nil, args...)
+	}
+	var encoded [resume.MaxLabelBytes]byte
+	return resp.AppendCommand(nil, []byte(labelWord), label.Append(encoded[:0]), args[0], args[1], args[2])
+}
+
+// cutLabel removes the label from a relayed message. It returns nil if there is none.
+func cutLabel(args [][]byte) (_ *resume.Label, rest [][]byte) {
+	if len(args) < 3 || string(args[0]) != labelWord {
 		return nil, args
 	}
-	id, err := resume.ParseID(args[1])
-	if err != nil || id.Source < resume.FirstProcess {
+	label, err := resume.ParseLabel(args[1])
+	if err != nil || label.ID.Source < resume.FirstProcess {
 		return nil, args
 	}
-	return &id, args[2:]
+	return &label, args[2:]
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resume"
 	"diskv/internal/release"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv"
@@ -68,7 +69,7 @@ func (r *resolver) sampleKeys(cmd *command.Command) {
 func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte, prefix *relay.Prefix) {
 	by := r.session.Sender()
 	if r.session.Forwarded {
-		cmd.Request.MessageID, args = cutMessageID(args)
+		cmd.Request.Message, args = cutLabel(args)
 		by, args = r.session.CutSender(args)
 		r.endsRound = r.endsRound || by.Fresh
 	}
@@ -94,7 +95,9 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Fresh = prefix != nil && prefix.Fresh
-	req.Awaited = prefix != nil && prefix.Awaited
+	if prefix != nil && prefix.Turn.Publisher != 0 {
+		req.Message = &resume.Label{Turn: prefix.Turn}
+	}
 	if cmd.Refusal == "" && req.Write {
 		req.OnlyCopy = by.Fresh || req.Fresh
 		req.Followed = by.First || r.resumable && prefix != nil && prefix.Seq != 0 && !prefix.Fresh

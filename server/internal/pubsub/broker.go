@@ -133,7 +133,7 @@ func (b *Broker) deliverFeed() {
 	queue, applied := b.feed.take()
 	for i := range queue {
 		if p := &queue[i]; p.lost {
-			b.keeper.ring.Lose(p.id)
+			b.keeper.ring.Lose(p.label.ID)
 		} else {
 			b.deliver(p)
 		}

@@ -62,9 +62,18 @@ func (c *Counts) Renew(r *replica.Replica, now time.Duration) {
 	case due:
 		c.Census.Renew()
 	default:
+		c.wakeForRenewal()
 		return
 	}
 	c.renewAt = now + RenewalInterval
+	c.wakeForRenewal()
+}
+
+// wakeForRenewal keeps slow heartbeats from looking like a silence.
+func (c *Counts) wakeForRenewal() {
+	if c.others != 0 {
+		c.node.TickBy(c.renewAt + renewalSlack)
+	}
 }
 
 // Tell notes that another member is about to get this one's counts.

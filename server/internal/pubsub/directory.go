@@ -37,6 +37,7 @@ type Directory struct {
 	patterns map[string]int64         // of all members
 	index    patternIndex             // of patterns
 	peers    []*peer
+	heardAny time.Duration // uptime of the last update of any peer
 	heard    chan struct{} // closed at the next update; nil: nobody waits
 }
 
@@ -66,6 +67,8 @@ type peer struct {
 const (
 	// patience is the longest wait for a peer, and the silence after which one without a connection is gone.
 	patience = 2 * RenewalInterval
+	// waitStep is the time between two looks at the peers during a wait.
+	waitStep = RenewalInterval / 10
 	// maxSilence is the silence after which any peer is gone.
 	maxSilence = 3 * time.Second
 	// fallDelay is the time for which a count that has fallen waits to share an update. A script at another member counts
@@ -144,6 +147,7 @@ func (d *Directory) Receive(from uint8, note []byte) {
 	}
 	now := d.link.Uptime()
 	d.distrustSilent(now)
+	d.heardAny = now
 	p.heard = now
 	p.gone = false
 	if len(p.counts) <= fewTopics {
@@ -348,16 +352,16 @@ func (d *Directory) AwaitKnown() {
 }
 
 // await waits until no peer is behind, apart from those that are gone or late. A peer without a connection has
-// probably stopped, so it gets only one renewal.
+// probably stopped, so it gets only one renewal. A silence before the call counts as part of the wait.
 func (d *Directory) await(behind func(*peer) bool) {
-	tick := time.NewTicker(RenewalInterval)
+	tick := time.NewTicker(waitStep)
 	defer tick.Stop()
 	for waited := time.Duration(0); ; {
 		d.mu.Lock()
 		waits := false
 		for _, p := range d.peers {
 			if !p.gone && !p.late && behind(p) {
-				p.late = waited >= patience || p.cut && waited > 0
+				p.late = waited >= patience || p.cut && waited >= RenewalInterval || waited > 0 && p.hasLostTrust(d.link.Uptime())
 				waits = waits || !p.late
 			}
 		}
@@ -372,7 +376,7 @@ func (d *Directory) await(behind func(*peer) bool) {
 		select {
 		case <-heard:
 		case <-tick.C:
-			waited += RenewalInterval
+			waited += waitStep
 		}
 	}
 }

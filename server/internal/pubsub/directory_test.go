@@ -383,3 +383,35 @@ func TestASubscriptionWaitsAgainForAMemberThatHasAskedAnew(t *testing.T) {
 		require.EqualValues(t, 1, b.counted("next"))
 	})
 }
+
+func TestAnEarlierSilenceCountsAsTheWaitOfASubscription(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, frozen := newListed(0), newListed(1)
+		exchange(a, frozen)
+		time.Sleep(RenewalInterval + renewalSlack + trustTime)
+		a.listen(Channels, "news")
+		begun := time.Now()
+		<-a.awaitKnown()
+		require.Equal(t, waitStep, time.Since(begun))
+		require.EqualValues(t, -1, frozen.counted("news", "news"), "it knows that its counts are outdated")
+	})
+}
+
+func TestAMemberThatIsCutOffLetsItsProxiesLeaveBeforeItAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newListed(0), newListed(1)
+		d := a.broker.directory
+		d.Renew(paxos.FirstMembers(3).Without(0), 0)
+		time.Sleep(time.Minute)
+		b.renew(true)
+		b.deliver(a)
+		heard := time.Now()
+		d.AwaitLeaving()
+		require.Zero(t, time.Since(heard))
+		time.Sleep(trustTime)
+		d.AwaitLeaving()
+		require.Equal(t, leavingTime, time.Since(heard))
+		d.AwaitLeaving()
+		require.Equal(t, leavingTime, time.Since(heard), "it waits once")
+	})
+}

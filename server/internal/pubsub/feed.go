@@ -25,9 +25,9 @@ type feed struct {
 // posted is a message with the moment of its command.
 type posted struct {
 	kv.Publication
-	id   resume.ID
-	at   push.Moment
-	lost bool // it is no message, but stands for the missing ones up to id
+	label resume.Label
+	at    push.Moment
+	lost  bool // it is no message, but stands for the missing ones up to its ID
 }
 
 func newFeed(limit int64) *feed {
@@ -43,7 +43,7 @@ func (f *feed) post(p kv.Publication, id resume.ID) {
 		f.addLoss(id)
 		return
 	}
-	f.queue = append(f.queue, posted{Publication: p, id: id, at: push.Now()})
+	f.queue = append(f.queue, posted{Publication: p, label: resume.Label{ID: id}, at: push.Now()})
 	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
 	f.wake()
 }
@@ -72,9 +72,9 @@ func (f *feed) addLoss(id resume.ID) {
 	switch last := len(f.queue) - 1; {
 	case id.Source == resume.Unnamed:
 	case last >= 0 && f.queue[last].lost:
-		f.queue[last].id = id
+		f.queue[last].label.ID = id
 	default:
-		f.queue = append(f.queue, posted{id: id, lost: true})
+		f.queue = append(f.queue, posted{label: resume.Label{ID: id}, lost: true})
 	}
 }
 

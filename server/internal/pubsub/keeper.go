@@ -145,11 +145,11 @@ func (k *keeper) noteSent(s *Subscriber) {
 }
 
 // mark ends the present message. It may have matched several topics of a follower.
-func (k *keeper) mark(id resume.ID, caused push.Moment) {
+func (k *keeper) mark(label resume.Label, caused push.Moment) {
 	if len(k.unmarked) == 0 {
 		return
 	}
-	m := frame(resume.AppendMark(make([]byte, 0, 32), id), caused)
+	m := frame(resume.AppendMark(make([]byte, 0, 64), label), caused)
 	for _, s := range k.unmarked {
 		s.unmarked = false
 		s.Receiver.Push(m)

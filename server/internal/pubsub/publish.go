@@ -10,13 +10,15 @@ import (
 )
 
 // Publish queues a message for its subscribers, and returns their number. No other member can replay it.
-func (b *Broker) Publish(p kv.Publication) (receivers int64) { return b.PublishRelayed(p, resume.ID{}) }
+func (b *Broker) Publish(p kv.Publication) (receivers int64) {
+	return b.PublishRelayed(p, resume.Label{})
+}
 
 // PublishRelayed is Publish for a message that another member has named.
-func (b *Broker) PublishRelayed(p kv.Publication, id resume.ID) (receivers int64) {
+func (b *Broker) PublishRelayed(p kv.Publication, label resume.Label) (receivers int64) {
 	b.lock()
 	defer b.mu.Unlock()
-	return b.deliver(&posted{Publication: p, id: id, at: push.Now()})
+	return b.deliver(&posted{Publication: p, label: label, at: push.Now()})
 }
 
 // Publisher publishes the plain messages of this member's clients. It holds the lock of its broker, so that the other members get
@@ -29,15 +31,15 @@ func (b *Broker) BeginPublishing() Publisher {
 	return Publisher{b}
 }
 
-// Publish is [Broker.Publish]. It also returns the ID for the other members, which is zero while nobody needs it.
-func (own Publisher) Publish(p kv.Publication) (receivers int64, id resume.ID) {
+// Publish is [Broker.Publish]. It also returns the label for the other members, which is zero while nobody needs it.
+func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (receivers int64, label resume.Label) {
 	k := own.b.keeper
-	id = k.ring.Next()
-	receivers = own.b.deliver(&posted{Publication: p, id: id, at: push.Now()})
+	label = resume.Label{ID: k.ring.Next(), Turn: turn}
+	receivers = own.b.deliver(&posted{Publication: p, label: label, at: push.Now()})
 	if !k.keeps.Load() || !k.enabled.Load() {
-		return receivers, resume.ID{}
+		return receivers, resume.Label{}
 	}
-	return receivers, id
+	return receivers, label
 }
 
 // End releases the broker.
@@ -47,9 +49,9 @@ func (own Publisher) End() { own.b.mu.Unlock() }
 func (b *Broker) deliver(p *posted) (receivers int64) {
 	k := b.keeper
 	b.latest = max(b.latest, p.at)
-	k.ring.Expect(p.id)
+	k.ring.Expect(p.label.ID)
 	k.reportNews()
-	d := delivery{Message: resume.Message{ID: p.id, Shard: p.Scope == kv.ToShard, Channel: p.Channel}, payload: p.Payload, caused: b.latest}
+	d := delivery{Message: resume.Message{Label: p.label, Shard: p.Scope == kv.ToShard, Channel: p.Channel}, payload: p.Payload, caused: b.latest}
 	b.send(&d)
 	if k.keeps.Load() {
 		d.encode()
@@ -89,7 +91,7 @@ func (d *delivery) reaches(t *topic) bool {
 
 // send queues a message for the subscribers of its channel, and of each pattern that matches.
 func (b *Broker) send(d *delivery) {
-	defer b.keeper.mark(d.ID, d.caused)
+	defer b.keeper.mark(d.Label, d.caused)
 	if d.Shard {
 		b.sendOn(b.topics[ShardChannels][string(d.Channel)], d, "smessage")
 		return

@@ -9,7 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/bubble"
@@ -194,11 +196,29 @@ func TestAMemberDropsAMessageThatItsProxyHasGivenUp(t *testing.T) {
 		subscriber.do("SUBSCRIBE c")
 		stale.do("DISKV.RELAY stale")
 		admin.do("CLIENT PAUSE 300 WRITE")
-		_, err := stale.conn.Write(resp.AppendCommand(nil, resp.Words("DISKV.AWAITED PUBLISH c old")...))
+		prefix := relay.Prefix{Turn: resume.Turn{Publisher: 1, Number: 1}}
+		_, err := stale.conn.Write(prefix.Append(nil, resp.Words("PUBLISH c old")))
 		require.NoError(r.t, err)
 		closeWrite(stale.conn)
 		require.NotContains(r.t, stale.read(1), ":1")
 		r.connect().check("PUBLISH c new", ":1")
 		subscriber.hears("new")
+	})
+}
+
+func TestAnUnansweredMessageNeverFollowsALaterOne(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, _ *app) {
+		other := rigFor(r.t, &inproc.Group{Addrs: r.Addrs[2:]}, Options{})
+		subscriber, publisher := other.connect(), r.connect()
+		subscriber.do("SUBSCRIBE c")
+		publisher.check("PUBLISH c 1", ":1")
+		r.gates[0].set(func() { r.gates[0].cuts = []cut{{toMember, 0}} })
+		publisher.check("PUBLISH c 2; PUBLISH c 3", ":0 :0")
+		publisher.check("PUBLISH c 4", ":1")
+		r.gates[0].deliverLate()
+		publisher.check("PUBLISH c 5", ":1")
+		subscriber.hears("1 4 5")
+		require.Zero(r.t, other.proxy.status().Gaps)
 	})
 }
