@@ -81,7 +81,8 @@ returns the replaced fields of a hash. --into restores the former values under o
 run the command that the plan has printed. It skips the keys that are done.
 
 --kind deletion, --kind removal and --merge skip the pops, moves and acknowledgements of workers, unless --slot,
---client or --by names them.
+--client or --by names them. The log cannot always tell work from a mistake. So the plan counts the writes that it
+skips, and the selected ones that recur like routine work. Each count has the value for --include or --skip.
 
 The user needs INFO, @transaction and the right to write the keys. For collections, it also writes diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
@@ -105,6 +106,8 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f := cmd.Flags()
 	f.StringVar(&r.from, "from", "", "`location` of the log")
 	f.AddFlagSet(selecting)
+	f.StringSliceVar(&r.how.Skip, "skip", nil, "leave out the writes of these `shapes`, which a plan names as routine")
+	f.StringSliceVar(&r.how.Include, "include", nil, "take back the writes of these `shapes`, which a plan skips as work")
 	r.access.AddFlags(f)
 	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
 	f.BoolVar(&r.how.Fields, "fields", false, "return the replaced fields and scores that no client has written since, and keep the later writes of the others")
@@ -128,6 +131,8 @@ func (r *undoRun) checkFlags(given *pflag.FlagSet) error {
 		return cli.Usage("--into touches no existing key: leave out --merge, --overwrite and --partial")
 	case how.Fields && (how.Into != "" || how.Overwrite):
 		return cli.Usage("--fields writes in place, and keeps later writes: leave out --into and --overwrite")
+	case slices.ContainsFunc(slices.Concat(how.Skip, how.Include), func(id string) bool { return !undo.IsShape(id) }):
+		return cli.Usage("--skip and --include take shapes as a plan prints them, such as 3f9a1c07: run the undo without them to see those")
 	case how.Merge && how.Overwrite:
 		return cli.Usage("--merge keeps later writes, and --overwrite discards them: run the undo with --merge first")
 	case given.Changed("end") && (!how.Merge || how.End != undo.Left && how.End != undo.Right):
@@ -261,7 +266,7 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o.Discarded = u.Discarded()
 	o.Split = u.Split()
 	if err == nil {
-		o.Offers = u.Offers()
+		o.Offers = u.Offers(r.yes)
 		r.idle = !u.HasWrites()
 		r.closes = u.EndsAnnouncement()
 		for step := range u.Steps() {

@@ -20,19 +20,20 @@ import (
 
 // Each rule of undo has a story in testdata/undo. These lines are its input, and -rewrite writes the others:
 //
-//	app> SET k v            a write of the application; ops> is the client that makes mistakes
+//	app> SET k v            a write of the application; ops> makes mistakes, and new> is a further client
 //	app> DEL a; DEL b       a transaction, or with "script" before it a script
 //	app> 1..9 SET k# v      a loop, in which # is the number
 //	? GET k                 a read; TTL has minutes
 //	$ begin                 the selection of each undo begins here
 //	$ undo --merge          also: sleep 2s, announced for the undos that status prints, and follow for the last printed command
+//	$ offer --yes           the first command that the last plan has printed
 
 // teller plays a story.
 type teller struct {
 	*scene
 	clients map[string]plainConn
 	since   string
-	printed string // the last command in an output
+	printed []string // the commands in the last output that had any
 }
 
 var (
@@ -44,7 +45,7 @@ var (
 		with string
 	}{
 		{regexp.MustCompile(`(--addr|--from) \S+ `), ""},
-		{regexp.MustCompile(`default \S+ \((app|ops)\)`), "$1"},
+		{regexp.MustCompile(`default \S+ \((app|ops|new)\)`), "$1"},
 		{regexp.MustCompile(`--client \S*/\S+`), "--client HOST/NAME"},
 		{regexp.MustCompile(`\d{4}-\d\d-\d\dT\S+Z`), "TIME"},
 		{regexp.MustCompile(`\b\d+\.\d+\b`), "SLOT"},
@@ -87,7 +88,7 @@ func (s *teller) read(words []string) string {
 
 func (s *teller) show(text string) string {
 	if all := printedCommand.FindAllString(text, -1); len(all) > 0 {
-		s.printed = all[len(all)-1]
+		s.printed = all
 	}
 	for _, u := range unsteady {
 		text = u.ReplaceAllString(text, u.with)
@@ -111,7 +112,9 @@ func (s *teller) run(words []string) string {
 		commands := printedCommand.FindAllString(at(s.t, s.Addrs[0])("status").stdout, -1)
 		return s.show(cmp.Or(strings.Join(commands, "\n"), "nothing")) + "\n"
 	case "follow":
-		got = ctl(s.t, append(announcedWords(s.printed)[1:], words[1:]...)...)
+		got = ctl(s.t, append(announcedWords(s.printed[len(s.printed)-1])[1:], words[1:]...)...)
+	case "offer":
+		got = ctl(s.t, append(announcedWords(s.printed[0])[1:], words[1:]...)...)
 	default:
 		got = s.undo([]string{"--since", s.since}, words[1:]...)
 	}
@@ -126,7 +129,7 @@ func (s *teller) play(story string) string {
 		switch who {
 		case "", "#":
 			told.WriteString(line)
-		case "app>", "ops>":
+		case "app>", "ops>", "new>":
 			told.WriteString(line)
 			s.write(s.clients[who], rest)
 		case "?":
@@ -150,7 +153,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{scene: newScene(t), clients: map[string]plainConn{}}
-				for _, name := range []string{"app", "ops"} {
+				for _, name := range []string{"app", "ops", "new"} {
 					s.clients[name+">"] = dialPlain(t, s.Addrs[0])
 					s.clients[name+">"].send("CLIENT SETNAME " + name)
 				}

@@ -33,6 +33,8 @@ const (
 	Omitted      Risk = "omitted"       // elements or values that do not return
 	Removed      Risk = "removed"       // keys that lose what clients may need
 	TrimmedLater Risk = "trimmed_later" // elements that writes outside the selection have trimmed
+	Routine      Risk = "routine"       // selected writes that may be work
+	Skipped      Risk = "skipped"       // skipped writes that may be a mistake
 )
 
 // Finding is something that does not simply return to its former state.

@@ -10,20 +10,19 @@ import (
 
 // A worker and a cleanup use the same commands: BullMQ finishes a job with LREM and DEL, and job.remove() discards one with them.
 // So the commands do not tell work, but the way of the job does. A worker pops a job, passes it on, or removes it from the jobs in
-// progress. A write that removes a waiting job together with its data is a loss. In doubt a write is no work, because the plan
-// shows a selected write, and only counts a skipped one.
+// progress. A write that removes a waiting job together with its data is a loss. These are guesses, so the plan tells of them.
+// See guesses.go.
 
 // manyJobs is the number of removed elements or keys from which on a write is a cleanup, and no work.
 const manyJobs = 100
 
 // handling is what a write has done to jobs.
 type handling struct {
+	judgment  judgment
 	takesFrom map[keyName]bool // the keys from which it has taken jobs as a worker
 	popped    []groupKey       // those of them from which it has popped
 	feeds     []feed
 }
-
-func (h *handling) isWork() bool { return len(h.takesFrom) > 0 }
 
 // traffic has the changes of a write that may concern jobs.
 type traffic struct {
@@ -106,6 +105,10 @@ func (f *workFilter) classify(v *visit) (*handling, error) {
 		}
 		if c.Taken || moved || c.Named && (passesOn || f.acknowledges(v, &c, t.discards)) {
 			h.takesFrom[name] = true
+			h.judgment = max(h.judgment, likelyWork)
+		}
+		if c.Taken || c.Named && jobs.ListsReservations(string(c.Key), c.Before) {
+			h.judgment = certainWork
 		}
 		if c.Taken {
 			h.popped = append(h.popped, groupKey{v.group, name})

@@ -9,7 +9,7 @@ import (
 )
 
 // The owner of a lock releases it with its token: it deletes the key only if that still has this value. Nobody would release
-// a lock that returns, and one without a deadline would never be free again. So a search for deletions skips a release as work.
+// a lock that returns, and one without a deadline would never be free again. So a search for losses skips a release as work.
 
 // releasesLock reports whether a write has only deleted one string, whose value it names.
 func releasesLock(v *visit) (bool, error) {
@@ -32,6 +32,16 @@ func releasesLock(v *visit) (bool, error) {
 		return false, err
 	}
 	return slices.ContainsFunc(tokens, func(token []byte) bool { return bytes.Equal(token, item.Value) }), nil
+}
+
+// hasAcquisition reports whether the selection has created the lock that a write releases. Together the two change nothing.
+func (p *plan) hasAcquisition(v *visit) bool {
+	for c := range v.Changes() {
+		if e := p.keys[c.DB][string(c.Key)]; e != nil && !e.before.Exists() && e.first.before(v.eventOf(c.Key).moment) {
+			return true
+		}
+	}
+	return false
 }
 
 // tokensOf returns the arguments that a command may compare with the value of a key before it deletes that.

@@ -93,10 +93,9 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if hint := l.plan.selection.PatternHint(); hint != "" {
 		l.plan.note(Note, "%s", hint)
 	}
-	for _, remark := range []string{l.plan.undos.remark(), l.plan.work.remark()} {
-		if remark != "" {
-			l.plan.note(Note, "%s", remark)
-		}
+	l.plan.noteSkipped()
+	if remark := l.plan.undos.remark(); remark != "" {
+		l.plan.note(Note, "%s", remark)
 	}
 	if err := cmp.Or(l.plan.writes.checkBareSlot(), l.plan.writes.checkUndos()); err != nil {
 		return nil, err
@@ -313,7 +312,7 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 	if len(l.plan.selection.Kinds) == 0 {
 		hint += ", and only --kind selects an expiry or an eviction"
 	}
-	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.undos.remark(), l.plan.exchanges.remark(), l.plan.work.remark(), l.plan.selection.PatternHint(), hint))
+	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.undos.remark(), l.plan.explainEmpty(l.options), l.plan.selection.PatternHint(), hint))
 }
 
 // lag describes the slots of a running group that a reader lacks, or returns "".

@@ -50,15 +50,19 @@ func (u *Undo) limitAdvice(keys []*entry) {
 }
 
 // command returns the command line of a plan with a selection and some flags.
-func (u *Undo) command(s *history.Selection, flags ...string) string {
-	if u.End != "" && strings.Contains(flags[0], "--merge") {
-		flags = append(flags, "--end", u.End)
+func (o *Options) command(s *history.Selection, flags ...string) string {
+	if o.End != "" && slices.Contains(flags, "--merge") {
+		flags = append(flags, "--end", o.End)
 	}
-	return strings.Join(slices.Concat(u.Command, s.Args(), flags), " ")
+	return strings.Join(slices.Concat(o.Command, s.Args(), flags), " ")
 }
 
-// Offers returns the further commands. Call it after Plan.
-func (u *Undo) Offers() (all []Offer) {
+// Offers returns the further commands. Call it after Plan. If Apply follows, it is too late to leave writes out.
+func (u *Undo) Offers(applies bool) (all []Offer) {
+	if !applies {
+		all = u.offerWithoutRoutine()
+	}
+	all = append(all, u.plan.offerSkipped(&u.Options)...)
 	var flags []string
 	if u.Merge || u.offers.merges > 0 {
 		flags = append(flags, "--merge")

@@ -50,7 +50,6 @@ type plan struct {
 	cutWrites   int // selected writes that also change keys outside the selection
 	undos       undoFilter
 	work        workFilter
-	exchanges   exchangeFilter
 	lifetimes   lifetimes
 	coverage    coverage
 	sweeps      []sweep
@@ -73,7 +72,7 @@ func newPlan(o *Options) *plan {
 	return &plan{
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
-		work: newWorkFilter(o), exchanges: newExchangeFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
+		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
 		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
@@ -89,6 +88,7 @@ type visit struct {
 	earliest    history.Position // see earliestListed
 	description *Write
 	handling    *handling // nil until a rule needs it
+	shape       shapeID   // 0 until a rule needs it
 	event       *event    // of the last key
 }
 
@@ -152,13 +152,16 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if selecting && v.selected {
 		defer p.lifetimes.follow(v, p.selection) // an expiry needs what precedes it
 	}
+	mark := w.Mark()
+	mayBeRoutine := selecting && len(p.selection.Slots) == 0 && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
+	if mayBeRoutine {
+		p.work.routines.observe(v)
+	}
 	if !v.selected && p.writes.count == 0 {
 		return
 	}
-	mark := w.Mark()
 	if mark.Kind == "" {
 		p.err = cmp.Or(p.err, p.skipWork(v, selecting))
-		p.err = cmp.Or(p.err, p.skipExchange(v, selecting))
 	}
 	if mark.Kind != "" || len(p.drafts) > 0 {
 		p.drafts.note(w)
@@ -235,6 +238,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)
+	}
+	if mayBeRoutine && len(changed) > 0 {
+		p.work.selected.add(v)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
+	u.noteRoutine()
 	u.noteReturned()
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)

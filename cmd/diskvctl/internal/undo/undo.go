@@ -25,6 +25,7 @@
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
 //  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
 //  14. A search for losses selects no work of a worker. See work.go.
+//  15. The plan counts each write that it skips, and each selected one that is routine. See shapes.go and guesses.go.
 package undo
 
 import (
@@ -45,6 +46,8 @@ import (
 // Options are the settings of an undo.
 type Options struct {
 	Selection *history.Selection
+	Skip      []string      // shapes of writes that the selection leaves out
+	Include   []string      // shapes of writes that it keeps, although they look like work
 	Overwrite bool          // take the former value in a conflict that the plan lists
 	Partial   bool          // also undo the keys that a conflict or a later write holds back, a part of a write, and the units that exceed a transaction
 	Merge     bool          // return the lost elements to a collection that is a conflict
@@ -126,7 +129,7 @@ func (u *Undo) Exact() *history.Selection {
 }
 
 // Skipped returns the number of the writes of workers that the selection leaves out.
-func (u *Undo) Skipped() int { return u.plan.work.skipped }
+func (u *Undo) Skipped() int { return writesOf(u.plan.work.skipped.sorted()) }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {

@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"fmt"
 	"slices"
 
 	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
@@ -17,11 +16,15 @@ import (
 
 // workFilter keeps the work of workers out of a selection.
 type workFilter struct {
-	skips   bool
-	fed     map[feed]history.Position     // the first work of each
-	popped  map[groupKey]history.Position // the first pop from each key
-	skipped int
-	first   *Write // of the skipped ones
+	skips          bool
+	skipsExchanges bool
+	skip, include  []string                      // the shapes on which the operator has decided
+	fed            map[feed]history.Position     // the first work of each
+	popped         map[groupKey]history.Position // the first pop from each key
+
+	routines routines
+	selected shapeCounts
+	skipped  shapeCounts
 }
 
 type groupKey struct {
@@ -39,42 +42,80 @@ type feed struct {
 func newWorkFilter(o *Options) workFilter {
 	s := o.Selection
 	return workFilter{
-		skips:  (o.Merge || s.SeeksRemovals()) && !namesWrites(s),
-		fed:    map[feed]history.Position{},
-		popped: map[groupKey]history.Position{},
+		skips:          (o.Merge || s.SeeksRemovals()) && !namesWrites(s),
+		skipsExchanges: o.Merge && s.SeeksRemovals(),
+		skip:           o.Skip,
+		include:        o.Include,
+		fed:            map[feed]history.Position{},
+		popped:         map[groupKey]history.Position{},
+		routines:       newRoutines(),
+		selected:       shapeCounts{},
+		skipped:        shapeCounts{},
 	}
 }
 
 // namesWrites reports whether a selection asks for certain writes or their author, and so is no search.
 func namesWrites(s *history.Selection) bool { return len(s.Slots)+len(s.Clients)+len(s.By) > 0 }
 
-// skipWork takes a selected write out of the selection if it is work. Only the first reading counts it.
-func (p *plan) skipWork(v *visit, selecting bool) error {
+// judgment is what a search takes a write for.
+type judgment uint8
+
+const (
+	noWork      judgment = iota
+	likelyWork           // a cleanup can look the same
+	certainWork          // a pop, the acknowledgement of a known library, the release of a lock, or what the operator skips
+)
+
+// judge returns the judgment on a write.
+func (p *plan) judge(v *visit) (judgment, error) {
 	f := &p.work
-	if !f.skips || !v.selected || !v.byClient() {
-		return nil
+	if v.hasShape(f.skip) {
+		return certainWork, nil
+	}
+	if !f.skips || v.hasShape(f.include) {
+		return noWork, nil
 	}
 	h, err := f.handlingOf(v)
 	if err != nil {
-		return err
+		return noWork, err
 	}
-	isWork := h.isWork()
-	if !isWork && p.selection.SeeksRemovals() { // any other selection also has the write that took the lock
-		isWork, err = releasesLock(v)
+	if h.judgment != noWork {
+		return h.judgment, nil
 	}
-	if !isWork {
+	releases, err := releasesLock(v)
+	if releases && !p.hasAcquisition(v) {
+		return certainWork, nil
+	}
+	if err != nil || !f.skipsExchanges {
+		return noWork, err
+	}
+	exchanges, err := isExchange(v, p.selection)
+	if exchanges {
+		return likelyWork, nil
+	}
+	return noWork, err
+}
+
+// skipWork takes a selected write out of the selection if it is work. Only the first reading counts it.
+func (p *plan) skipWork(v *visit, selecting bool) error {
+	f := &p.work
+	if !v.selected || !v.byClient() {
+		return nil
+	}
+	judgment, err := p.judge(v)
+	if judgment == noWork {
 		return err
 	}
 	v.selected = false
 	if !selecting {
 		return nil
 	}
-	f.learn(h, v.Position)
+	if v.handling != nil && v.handling.judgment != noWork {
+		f.learn(v.handling, v.Position)
+	}
 	for range v.Selected(p.selection) {
-		f.skipped++
-		if f.first == nil {
-			f.first = v.described()
-		}
+		count := f.skipped.add(v)
+		count.doubtful = count.doubtful || judgment == likelyWork
 		break
 	}
 	return nil
@@ -92,15 +133,6 @@ func (f *workFilter) learn(h *handling, at history.Position) {
 			f.popped[key] = at
 		}
 	}
-}
-
-// remark tells of the skipped writes, or returns "".
-func (f *workFilter) remark() string {
-	if f.skipped == 0 {
-		return ""
-	}
-	return fmt.Sprintf("the selection skips %s of workers, from slot %s on: pops, moves and acknowledgements, with their scripts; --slot, --client or --by selects them",
-		cli.Count(f.skipped, "write"), f.first.Place())
 }
 
 // observeTaken records the elements that a worker has taken in a write which the undo takes back.

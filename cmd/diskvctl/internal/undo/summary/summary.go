@@ -201,7 +201,7 @@ func describe(f undo.Finding) string {
 	return fmt.Sprintf("db %d key %.200q: %s", f.DB, f.Key, f.Text)
 }
 
-func (f *family) String() string {
+func (f *familySum) String() string {
 	if f.keys == 1 {
 		return describe(f.example)
 	}

@@ -1,0 +1,217 @@
+package undo
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"diskv/cmd/diskvctl/internal/undo/internal/family"
+	"diskv/cmd/internal/cli"
+	"diskv/cmd/internal/history"
+)
+
+// A selection can be wrong in two ways: it takes work back, or it skips an accident. So a plan counts the selected writes that are
+// routine, and all skipped ones. Each count has the flag that reverses the guess for its shape. See shapes.go.
+
+// shapeCount counts some writes of one shape.
+type shapeCount struct {
+	id       shapeID
+	writes   int
+	first    *Write
+	families []string // of their first keys; one more than a plan names
+	flushes  bool     // so they are no work, however often they recur
+	doubtful bool     // a skipped one may be a mistake
+}
+
+// namedFamilies is the most families that a plan names for a shape.
+const namedFamilies = 3
+
+// shapeCounts counts writes by their shapes.
+type shapeCounts map[shapeID]*shapeCount
+
+// add counts a write, and returns the count of its shape.
+func (all shapeCounts) add(v *visit) *shapeCount {
+	id := v.shapeID()
+	count := all[id]
+	if count == nil {
+		count = &shapeCount{id: id, first: v.described()}
+		all[id] = count
+	}
+	count.writes++
+	sample := sampleOf(v)
+	slices.SortFunc(sample, removedFirst)
+	for _, c := range sample {
+		count.flushes = count.flushes || c.Flushed
+		name := string(family.Append(nil, c.Key, family.ByNumbers))
+		if len(count.families) <= namedFamilies && !slices.Contains(count.families, name) {
+			count.families = append(count.families, name)
+		}
+	}
+	return count
+}
+
+func removedFirst(a, b history.Change) int {
+	switch {
+	case a.After.Exists() == b.After.Exists():
+		return bytes.Compare(a.Key, b.Key)
+	case a.After.Exists():
+		return 1
+	}
+	return -1
+}
+
+// sorted returns the rarest shape first, because that is most likely an accident.
+func (all shapeCounts) sorted() []*shapeCount {
+	return slices.SortedFunc(maps.Values(all), func(a, b *shapeCount) int {
+		return cmp.Or(a.writes-b.writes, a.first.origin.Compare(b.first.origin), cmp.Compare(a.id, b.id))
+	})
+}
+
+func (c *shapeCount) String() string {
+	var names []string
+	for _, name := range c.families {
+		names = append(names, history.Quote([]byte(name)))
+	}
+	if len(names) > namedFamilies {
+		names[namedFamilies] = "..."
+	}
+	return fmt.Sprintf("%d %s on %s, first in %s by %s", c.writes, c.first.name, strings.Join(names, " "), c.first.Place(), c.first.Author())
+}
+
+func writesOf(counts []*shapeCount) (writes int) {
+	for _, c := range counts {
+		writes += c.writes
+	}
+	return writes
+}
+
+// flagFor returns a flag with some shapes as its value.
+func flagFor(flag string, counts []*shapeCount) string {
+	ids := make([]string, len(counts))
+	for i, c := range counts {
+		ids[i] = c.id.String()
+	}
+	return flag + " " + strings.Join(ids, ",")
+}
+
+// listShapes describes some shapes in one line, each with its flag.
+func listShapes(flag string, counts []*shapeCount) string {
+	const most = 8
+	var list []string
+	for _, c := range counts[:min(len(counts), most)] {
+		list = append(list, fmt.Sprintf("%v (%s %v)", c, flag, c.id))
+	}
+	if len(counts) > most {
+		list = append(list, "and "+cli.Count(writesOf(counts[most:]), "other write"))
+	}
+	return strings.Join(list, "; ")
+}
+
+// shapeRisks returns a risk for each shape. From the fourth on they share one, so that the plan stays short.
+func shapeRisks(risk Risk, text, flag string, counts []*shapeCount) (risks []Finding) {
+	const lines = 4
+	for len(counts) > 0 {
+		n := 1
+		if len(risks) == lines-1 {
+			n = len(counts)
+		}
+		risks = append(risks, Finding{Text: text + ": " + listShapes(flag, counts[:n])}.risking(risk, writesOf(counts[:n])))
+		counts = counts[n:]
+	}
+	return risks
+}
+
+// routineWrites returns the selected writes that are routine. An operator who has named the author of one shape has left no doubt.
+func (u *Undo) routineWrites() []*shapeCount {
+	f := &u.plan.work
+	if len(u.pending) == 0 || len(f.selected) == 1 && namesWrites(u.plan.selection) {
+		return nil
+	}
+	return slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool {
+		return !f.routines.has(c.id) || c.flushes || slices.Contains(f.include, c.id.String())
+	})
+}
+
+// noteRoutine tells of the selected writes that may be work.
+func (u *Undo) noteRoutine() {
+	const text = "these selected writes recur like routine work; if they are no mistake, jobs run again, locks return or updates are lost"
+	for _, risk := range shapeRisks(Routine, text, "--skip", u.routineWrites()) {
+		u.tally.find(risk)
+	}
+}
+
+// noteSkipped tells of the skipped writes.
+func (p *plan) noteSkipped() {
+	const text = "these writes look like work, and are skipped; if they are a mistake, what they have removed stays away"
+	doubtful, certain := p.work.skippedWrites()
+	p.notes = append(p.notes, shapeRisks(Skipped, text, "--include", doubtful)...)
+	if len(certain) > 0 {
+		p.note(Note, "%s", remarkOnSkipped(certain))
+	}
+}
+
+func remarkOnSkipped(counts []*shapeCount) string {
+	return fmt.Sprintf("the selection skips %s of workers: %s", cli.Count(writesOf(counts), "write"), listShapes("--include", counts))
+}
+
+// skippedWrites divides the skipped shapes into those that may be a mistake, and the others.
+func (f *workFilter) skippedWrites() (doubtful, certain []*shapeCount) {
+	for _, c := range f.skipped.sorted() {
+		if c.doubtful {
+			doubtful = append(doubtful, c)
+		} else {
+			certain = append(certain, c)
+		}
+	}
+	return doubtful, certain
+}
+
+// explainEmpty tells of the skipped writes of a selection that has no others, or returns "".
+func (p *plan) explainEmpty(o *Options) string {
+	skipped := slices.Concat(p.work.skippedWrites())
+	if len(skipped) == 0 {
+		return ""
+	}
+	text := remarkOnSkipped(skipped)
+	for _, offer := range p.offerSkipped(o) {
+		text += fmt.Sprintf("; %s, run: %s", offer.Purpose, offer.Command)
+	}
+	return text
+}
+
+// offerSkipped returns the command that includes the doubtful writes, if there are any. It keeps the whole range of the selection.
+func (p *plan) offerSkipped(o *Options) []Offer {
+	doubtful, _ := p.work.skippedWrites()
+	if len(doubtful) == 0 {
+		return nil
+	}
+	flags := append(o.decidingFlags(), flagFor("--include", doubtful))
+	return []Offer{{Purpose: "to include " + cli.Count(writesOf(doubtful), "skipped write"), Command: o.command(p.selection, flags...)}}
+}
+
+// offerWithoutRoutine returns the command that leaves the routine writes out, if it has any others.
+func (u *Undo) offerWithoutRoutine() []Offer {
+	routine := u.routineWrites()
+	if len(routine) == 0 || len(routine) == len(u.plan.work.selected) {
+		return nil
+	}
+	flags := append(u.decidingFlags(), flagFor("--skip", routine))
+	return []Offer{{Purpose: "to leave out " + cli.Count(writesOf(routine), "routine write"), Command: u.command(u.plan.selection, flags...)}}
+}
+
+// decidingFlags returns the flags of this plan that a further one repeats. It has no --force, which needs a new decision.
+func (o *Options) decidingFlags() (flags []string) {
+	for flag, given := range map[string]bool{"--merge": o.Merge, "--fields": o.Fields, "--partial": o.Partial, "--overwrite": o.Overwrite} {
+		if given {
+			flags = append(flags, flag)
+		}
+	}
+	slices.Sort(flags)
+	if o.Into != "" {
+		flags = append(flags, "--into", history.ShellWord(o.Into))
+	}
+	return flags
+}
