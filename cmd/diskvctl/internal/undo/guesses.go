@@ -34,7 +34,7 @@ type shapeCounts map[shapeID]*shapeCount
 
 // add counts a write, and returns the count of its shape.
 func (all shapeCounts) add(v *visit) *shapeCount {
-	id := v.shapeID()
+	id := v.shape
 	count := all[id]
 	if count == nil {
 		count = &shapeCount{id: id, first: v.described()}
@@ -154,7 +154,7 @@ func (p *plan) noteSkipped() {
 }
 
 func remarkOnSkipped(counts []*shapeCount) string {
-	return fmt.Sprintf("the selection skips %s of workers: %s", cli.Count(writesOf(counts), "write"), listShapes("--include", counts))
+	return fmt.Sprintf("the selection skips %s as work: %s", cli.Count(writesOf(counts), "write"), listShapes("--include", counts))
 }
 
 // skippedWrites divides the skipped shapes into those that may be a mistake, and the others.

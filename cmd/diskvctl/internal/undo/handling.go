@@ -20,7 +20,6 @@ const manyJobs = 100
 type handling struct {
 	judgment  judgment
 	takesFrom map[keyName]bool // the keys from which it has taken jobs as a worker
-	popped    []groupKey       // those of them from which it has popped
 	feeds     []feed
 }
 
@@ -103,15 +102,12 @@ func (f *workFilter) classify(v *visit) (*handling, error) {
 				named += gone
 			}
 		}
-		if c.Taken || moved || c.Named && (passesOn || f.acknowledges(v, &c, t.discards)) {
+		if c.Taken || moved || c.Named && (passesOn || f.acknowledges(v, &c)) {
 			h.takesFrom[name] = true
 			h.judgment = max(h.judgment, likelyWork)
 		}
 		if c.Taken || c.Named && jobs.ListsReservations(string(c.Key), c.Before) {
 			h.judgment = certainWork
-		}
-		if c.Taken {
-			h.popped = append(h.popped, groupKey{v.group, name})
 		}
 	}
 	if named >= manyJobs {
@@ -162,15 +158,12 @@ func (t *traffic) feeds(v *visit, waiting map[keyName]bool) (feeds []feed) {
 	return feeds
 }
 
-// acknowledges reports whether an LREM or ZREM has removed jobs in progress. discards means that its write also deletes data.
-func (f *workFilter) acknowledges(v *visit, c *history.Change, discards bool) bool {
+// acknowledges reports whether an LREM or ZREM has removed jobs in progress.
+func (f *workFilter) acknowledges(v *visit, c *history.Change) bool {
 	if jobs.ListsReservations(string(c.Key), c.Before) {
 		return true
 	}
 	key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
-	if since, popped := f.popped[key]; discards && popped && since.Compare(v.Position) < 0 {
-		return false // jobs may wait there, although a retry has fed it
-	}
 	for _, mover := range []string{"", v.Client.String()} {
 		if since, fed := f.fed[feed{key, mover}]; fed && since.Compare(v.Position) < 0 {
 			return true

@@ -88,7 +88,7 @@ type visit struct {
 	earliest    history.Position // see earliestListed
 	description *Write
 	handling    *handling // nil until a rule needs it
-	shape       shapeID   // 0 until a rule needs it
+	shape       shapeID   // 0 for the write of an undo
 	event       *event    // of the last key
 }
 
@@ -153,6 +153,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		defer p.lifetimes.follow(v, p.selection) // an expiry needs what precedes it
 	}
 	mark := w.Mark()
+	if mark.Kind == "" {
+		v.shape = shapeOf(v)
+	}
 	mayBeRoutine := selecting && len(p.selection.Slots) == 0 && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
 	if mayBeRoutine {
 		p.work.routines.observe(v)

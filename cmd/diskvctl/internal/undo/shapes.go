@@ -39,11 +39,8 @@ func IsShape(text string) bool {
 	return err == nil && shapeID(id).String() == text
 }
 
-// shapeID returns the shape of the write. Hosts and ports do not count, because a program runs on many.
-func (v *visit) shapeID() shapeID {
-	if v.shape != 0 {
-		return v.shape
-	}
+// shapeOf returns the shape of a write. Hosts and ports do not count, because a program runs on many.
+func shapeOf(v *visit) shapeID {
 	text := family.Append([]byte(v.User+" "), []byte(v.Client.Name), family.ByNumbers)
 	commands := v.commands()
 	parts := make([]uint32, len(commands))
@@ -51,16 +48,16 @@ func (v *visit) shapeID() shapeID {
 		parts[i] = commandShape(args)
 	}
 	slices.Sort(parts)
-	v.shape = shapeID(crc32.ChecksumIEEE(fmt.Append(text, slices.Compact(parts)))) &^ deleterBit
+	id := shapeID(crc32.ChecksumIEEE(fmt.Append(text, slices.Compact(parts)))) &^ deleterBit
 	if v.Client.Deleter {
-		v.shape |= deleterBit
+		id |= deleterBit
 	}
-	return v.shape
+	return id
 }
 
 // hasShape reports whether the write has one of some shapes.
 func (v *visit) hasShape(ids []string) bool {
-	return len(ids) > 0 && slices.Contains(ids, v.shapeID().String())
+	return len(ids) > 0 && slices.Contains(ids, v.shape.String())
 }
 
 // commandShape returns a checksum of a script, or of the name of another command with the family of its first argument.
@@ -119,7 +116,7 @@ func (r *routines) has(id shapeID) bool { return r.routine[id&^deleterBit] }
 
 // observe records a write of a client.
 func (r *routines) observe(v *visit) {
-	id := v.shapeID() &^ deleterBit
+	id := v.shape &^ deleterBit
 	if !v.selected {
 		r.routine[id] = true
 		return

@@ -18,9 +18,8 @@ import (
 type workFilter struct {
 	skips          bool
 	skipsExchanges bool
-	skip, include  []string                      // the shapes on which the operator has decided
-	fed            map[feed]history.Position     // the first work of each
-	popped         map[groupKey]history.Position // the first pop from each key
+	skip, include  []string                  // the shapes on which the operator has decided
+	fed            map[feed]history.Position // the first work of each
 
 	routines routines
 	selected shapeCounts
@@ -47,7 +46,6 @@ func newWorkFilter(o *Options) workFilter {
 		skip:           o.Skip,
 		include:        o.Include,
 		fed:            map[feed]history.Position{},
-		popped:         map[groupKey]history.Position{},
 		routines:       newRoutines(),
 		selected:       shapeCounts{},
 		skipped:        shapeCounts{},
@@ -121,16 +119,11 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 	return nil
 }
 
-// learn records the keys that work has fed or popped for the first time.
+// learn records the keys that work has fed for the first time.
 func (f *workFilter) learn(h *handling, at history.Position) {
 	for _, fed := range h.feeds {
 		if _, known := f.fed[fed]; !known {
 			f.fed[fed] = at
-		}
-	}
-	for _, key := range h.popped {
-		if _, known := f.popped[key]; !known {
-			f.popped[key] = at
 		}
 	}
 }
