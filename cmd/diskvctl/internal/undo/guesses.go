@@ -41,9 +41,10 @@ func (all shapeCounts) add(v *visit) *shapeCount {
 		all[id] = count
 	}
 	count.writes++
-	sample := sampleOf(v)
-	slices.SortFunc(sample, removedFirst)
-	for _, c := range sample {
+	if count.writes > sampledKeys {
+		return count
+	}
+	for _, c := range slices.SortedFunc(v.sample, removedFirst) {
 		count.flushes = count.flushes || c.Flushed
 		name := string(family.Append(nil, c.Key, family.ByNumbers))
 		if len(count.families) <= namedFamilies && !slices.Contains(count.families, name) {

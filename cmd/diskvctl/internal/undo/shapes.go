@@ -128,7 +128,7 @@ func (r *routines) observe(v *visit) {
 		r.courses[id] = so
 	}
 	var scratch [family.NameBytes]byte
-	for _, c := range sampleOf(v) {
+	for c := range v.sample {
 		key := maphash.Bytes(contentSeed, c.Key) + uint64(c.DB)
 		kin := maphash.Bytes(contentSeed, family.Append(scratch[:0], c.Key, family.ByNumbers))
 		refill := r.created[kin]
@@ -145,13 +145,13 @@ func (r *routines) observe(v *visit) {
 	so.last = r.writes
 }
 
-// sampleOf returns the first changes of a write.
-func sampleOf(v *visit) (sample []history.Change) {
+// sample yields the first changes of the write.
+func (v *visit) sample(yield func(history.Change) bool) {
+	left := sampledKeys
 	for c := range v.Changes() {
-		sample = append(sample, c)
-		if len(sample) == sampledKeys {
-			break
+		if left == 0 || !yield(c) {
+			return
 		}
+		left--
 	}
-	return sample
 }
