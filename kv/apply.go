@@ -328,6 +328,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()
 		}
+		if c.Logged && s.lowDisk.following {
+			s.followOnLowDisk(cmd, a)
+		}
 		s.tracer.command(cmd, a)
 		s.commit()
 		if c.Logged {

@@ -19,7 +19,7 @@ import (
 //  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
 //     then only large ones, and at last only flush a database.
 //
-// Writes that change nothing stay out of the log too: see low_disk_idle.go.
+// Writes that change nothing stay out of the log too: see low_disk_idle.go. For those that free nothing, see low_disk_circles.go.
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
@@ -36,6 +36,8 @@ func errSpent(effect lowdisk.Effect) string {
 		writes, advice = "writes that change nothing", "this one is refused"+untilFree
 	case lowdisk.Postpones:
 		writes, advice = "writes that only extend a time to live", "this one is refused"+untilFree
+	case lowdisk.Circles:
+		writes, advice = "writes that free nothing", "this one is refused until its keys drain or space is free"
 	case lowdisk.Untried:
 		writes, advice = "calls of this command", "free some space, or use another member"
 	default:
@@ -97,13 +99,17 @@ func (s *Store) ForgetScreened() { s.lowDisk.allowance.ForgetPending() }
 func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
 
 // EndLowDisk forgets the waste on a low disk.
-func (s *Store) EndLowDisk() { s.lowDisk.allowance = lowdisk.Allowance{} }
+func (s *Store) EndLowDisk() {
+	s.lowDisk.allowance = lowdisk.Allowance{}
+	s.lowDisk.following = false
+}
 
 // lowDiskWatch is what this process has seen of the log.
 type lowDiskWatch struct {
 	logged    int64
 	allowance lowdisk.Allowance
 	outcome   lowdisk.Outcome // of the present call
+	following bool            // the allowance learns of each logged write
 }
 
 // mayBeIdle reports whether a call counts as idle after its dry run. If the outcome of a run with chance decided that, a script that writes

@@ -136,6 +136,33 @@ func TestPollsOfPendingEntriesAndMessagesDoNotFillALowDisk(t *testing.T) {
 	})
 }
 
+func TestAClientThatCirclesIsRefusedWhileWorkersDrain(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startLowGroup(t)
+		leader := g.dialLeader()
+		long := strings.Repeat("x", 20_000)
+		ring, reread := "ring"+long, "XREADGROUP GROUP g "+long+" STREAMS events 0"
+		leader.pipeline("RPUSH jobs a b c", "RPUSH "+ring+" a b", "XGROUP CREATE events g $ MKSTREAM", "XADD events 1-1 f v", "XADD events 2-1 f v",
+			"XREADGROUP GROUP g "+long+" STREAMS events >")
+		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
+		for i, line := range []string{"BRPOPLPUSH " + ring + " " + ring + " 1", "RPOPLPUSH " + ring + " " + ring, reread} {
+			c := g.dial(i)
+			for calls := 0; !strings.HasPrefix(c.do(line), "-MISCONF "); calls++ {
+				require.Less(t, calls, 220, "member %d", i)
+			}
+			before := number(t, leader.text("INFO diskv"), "slot_commit")
+			for range 30 {
+				require.Contains(t, c.do(line), "writes that free nothing", "member %d", i)
+			}
+			require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(10), "member %d", i)
+			job := string(rune('a' + i))
+			require.Equal(t, []string{`"` + job + `"`, "1"}, c.pipeline("LMOVE jobs active LEFT LEFT", "LREM active 0 "+job))
+		}
+		require.Contains(t, g.dial(2).pipeline("XACK events g 1-1", reread)[1], "2-1", "progress gives the waste back")
+	})
+}
+
 func TestIdleOperationsOfASessionHaveAShareOfALowDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -43,6 +43,7 @@ const (
 	Grows            // its script adds much, and takes no job
 	Large            // the arguments of its script exceed what it frees
 	Pending          // its script is large, and its effect is not known yet
+	Circles          // it changes keys, and frees nothing; see progress.go
 
 	Results    // its script takes a job, and adds much. All workers share this source, so one that cannot finish a job takes no other.
 	Renews     // its script renews a lock
@@ -94,10 +95,13 @@ type record struct {
 
 // Allowance has the waste since a disk became low. The zero value has none.
 type Allowance struct {
-	wasted  int64 // by all sources without a reserve
-	refused int64 // the part of wasted with the effect Refused
-	pending int64 // bytes of the large calls that have passed, and are not charged yet
-	sources map[Source]record
+	wasted   int64 // by all sources without a reserve
+	refused  int64 // the part of wasted with the effect Refused
+	pending  int64 // bytes of the large calls that have passed, and are not charged yet
+	foreseen int64 // bytes that [Allowance.Admit] has charged, and that the log has not shown yet
+	sources  map[Source]record
+	debts    []*debt // the part of wasted that progress can give back
+	queues   queues
 
 	free      int64 // bytes of the log, at the last [Allowance.Measure]
 	leastKeys int64 // the least bytes of all keys that [Allowance.Measure] has seen
@@ -151,6 +155,16 @@ func (a *Allowance) Admit(from Source, bytes int, free Space) bool {
 		return false
 	}
 	a.Charge(from, int64(bytes)+framingBytes)
+	a.foreseen += int64(bytes) + framingBytes
+	return true
+}
+
+// TakeForeseen settles a logged write that has changed nothing. It returns false if [Allowance.Admit] has not charged that many bytes.
+func (a *Allowance) TakeForeseen(bytes int) bool {
+	if a.foreseen < int64(bytes) {
+		return false
+	}
+	a.foreseen -= int64(bytes)
 	return true
 }
 

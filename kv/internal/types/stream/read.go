@@ -209,6 +209,9 @@ func (g *consumerGroup) deliver(entries rowRange, r *command.StreamRead) {
 		}
 	}
 	g.putRow(g.Row())
+	if g.Last != before {
+		c.Space.Journal.Delivered = true
+	}
 	if r.NoAck {
 		return
 	}

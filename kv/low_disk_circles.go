@@ -1,0 +1,171 @@
+package kv
+
+import (
+	"bytes"
+	"hash/crc32"
+	"slices"
+
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/lowdisk"
+	"diskv/kv/internal/work"
+	"diskv/shard"
+)
+
+// A write that changes keys and frees nothing can be repeated for ever, such as RPOPLPUSH ring ring. Only the log shows whether progress
+// follows it. So a member reads the journal of each write that it applies on a low disk, and package lowdisk keeps the debts.
+//
+// A member begins that with the first write of its own clients, and refuses only those. A refusal by the leader would take an entry of the log.
+
+// RefuseCircling returns the error for an encoded write whose source has freed nothing for too long, or "". The store follows
+// the logged writes from the first call until [Store.EndLowDisk]. The conditions of [Store.RefuseOnLowDisk] apply.
+func (s *Store) RefuseCircling(encoded []byte, now int64) (refusal string) {
+	s.lowDisk.following = true
+	if !s.lowDisk.allowance.HasSpentDebtors() {
+		return ""
+	}
+	s.examineWrite(encoded, func(cmd *Command, a *admission) {
+		if !s.isJudgedAsIdle(cmd, a) || mustPass(cmd, a) {
+			return
+		}
+		from := s.debtorOf(cmd, a)
+		if !s.lowDisk.allowance.BarsDebtor(from) {
+			return
+		}
+		a.dropMessages()
+		if a.isUndoable() {
+			cmd.LowDisk = true
+			if run := s.runDry(nil, now, a, forEffect); run.shrinks {
+				return
+			}
+		}
+		refusal = errSpent(lowdisk.Circles)
+	})
+	return refusal
+}
+
+// mustPass reports whether the refusal of a write would lose a job that a worker has taken, or would stop a member or a tool.
+func mustPass(cmd *Command, a *admission) bool {
+	return slices.ContainsFunc(partsOf(cmd, a), func(c admitted) bool { return isSecondStep(c.spec, c.args) || isOwn(c.spec) })
+}
+
+// followOnLowDisk counts a logged command that is about to commit.
+func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
+	journal := &s.space.Journal
+	if journal.Len() == 0 {
+		s.followIdle(cmd, a)
+		return
+	}
+	isWaste := s.lowDisk.allowance.Follow(lowdisk.Write{
+		Bytes: cmd.Size(), Changes: s.sizeChanges,
+		Delivers: journal.Delivered, Acknowledges: journal.Acknowledged, Rewinds: journal.Rewound,
+	})
+	if isWaste && s.passesLowDisk(cmd, a) && !mustPass(cmd, a) && !s.isChargedOtherwise(cmd, a) {
+		s.lowDisk.allowance.ChargeDebtor(s.debtorOf(cmd, a), cmd.Size())
+	}
+}
+
+// followIdle counts a logged write that has changed nothing, although its dry run has. The same XCLAIM, many times in a pipeline,
+// changes its entry only once in a millisecond. Scripts have been charged after their run.
+func (s *Store) followIdle(cmd *Command, a *admission) {
+	changesKeys := slices.ContainsFunc(partsOf(cmd, a), func(c admitted) bool { return undoableWrites[c.spec] })
+	if !changesKeys || a.mayGrow || cmd.Waiting || !s.passesLowDisk(cmd, a) || mustPass(cmd, a) {
+		return
+	}
+	if isPaid := s.lowDisk.allowance.TakeForeseen(cmd.Size()); !isPaid {
+		s.lowDisk.allowance.ChargeDebtor(s.debtorOf(cmd, a), cmd.Size())
+	}
+}
+
+// passesLowDisk reports whether a client's write has passed the rules of a low disk. A member with a low disk also applies the
+// growing writes of a group that does not need it.
+func (s *Store) passesLowDisk(cmd *Command, a *admission) bool {
+	grows := a.mayGrow || a.grows && !s.movesFreely(a.spec, cmd.Args, a.transaction)
+	return cmd.Purpose == 0 && (cmd.LowDisk || !grows)
+}
+
+// isChargedOtherwise reports whether the running write counts as another kind of waste, or toward a reserve of workers.
+func (s *Store) isChargedOtherwise(cmd *Command, a *admission) bool {
+	_, isRenewal := renewedValue(a.spec, cmd.Args)
+	call := s.lowDisk.outcome
+	return isRenewal || call.Renews || call.Works && s.changesLock() || s.onlyPostpones(cmd, a)
+}
+
+// changesLock reports whether the running write has created or deleted a string with a deadline. A worker does that when it begins or ends
+// a job, also one that has returned to its queue for a retry.
+func (s *Store) changesLock() bool {
+	for c := range s.space.Journal.All() {
+		if c.Undo != nil || c.Vacated != nil {
+			continue
+		}
+		it, present := c.DB.Get(shard.Of(c.Before.Key()), c.Before.Key())
+		if c.Existed {
+			it = c.Before
+		}
+		if present != c.Existed && it.Kind() == TypeString && it.Expiry() != 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// sizeChanges yields the changes of keys by the running write. It may pause.
+func (s *Store) sizeChanges(yield func(lowdisk.Change) bool) {
+	for c := range s.space.Journal.All() {
+		if c.Undo != nil || c.Vacated != nil {
+			continue
+		}
+		if !yield(s.sizeChange(c)) {
+			return
+		}
+		s.budget.Pass(work.Key + len(c.Before.Key()))
+	}
+}
+
+func (s *Store) sizeChange(c *keyspace.Change) lowdisk.Change {
+	key := c.Before.Key()
+	change := lowdisk.Change{Key: hashOfKey(c.DB.Number, key)}
+	kind := c.Before.Kind()
+	if c.Existed {
+		change.Before = c.Before.Size()
+	}
+	if after, present := c.DB.Get(shard.Of(key), key); present {
+		kind = after.Kind()
+		change.After = after.Size()
+		change.EndsSooner = c.Existed && endsMuchSooner(c.Before.Expiry(), after.Expiry(), s.now())
+	}
+	change.IsStream = kind == TypeStream
+	change.IsQueue = change.IsStream || kind == TypeList || kind == TypeSet || kind == TypeZSet
+	return change
+}
+
+// endsMuchSooner reports whether a new deadline is the first one, or takes a sixteenth off the time to live. Smaller steps can go on for ever.
+func endsMuchSooner(before, after, now int64) bool {
+	return after != 0 && (before == 0 || before-after > (before-now)/16)
+}
+
+func hashOfKey(db uint8, key []byte) lowdisk.Key {
+	return lowdisk.Key(crc32.Update(uint32(db), crc32.IEEETable, key))
+}
+
+// debtorOf returns the source of a write that frees nothing. Its numbers do not count, such as the IDs of XCLAIM or a time to live.
+func (s *Store) debtorOf(cmd *Command, a *admission) lowdisk.Debtor {
+	from := lowdisk.Debtor{Name: a.spec.Name, Words: uint32(cmd.DB)}
+	if scripts := s.scriptsOf(cmd, a); len(scripts) > 0 {
+		from.Name = scripts[0].Name
+		from.Unknown = scripts[0].Unknown
+	}
+	for _, c := range partsOf(cmd, a) {
+		for _, key := range c.spec.Keys(c.args) {
+			from.Words = crc32.Update(from.Words, crc32.IEEETable, key)
+			if len(from.Keys) < lowdisk.MaxKeys {
+				from.Keys = append(from.Keys, hashOfKey(cmd.DB, key))
+			}
+		}
+		for _, word := range c.args[1:] {
+			if isNumber := len(bytes.TrimLeft(word, "0123456789.-")) == 0; !isNumber {
+				from.Words = crc32.Update(from.Words, crc32.IEEETable, word)
+			}
+		}
+	}
+	return from
+}

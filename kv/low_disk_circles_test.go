@@ -1,0 +1,224 @@
+package kv_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/release"
+	"diskv/kv"
+)
+
+const (
+	queuedJobs = 300
+	allowance  = 8 << 20
+)
+
+// padding makes a few hundred commands as large as the allowance.
+var padding = strings.Repeat("x", 20_000)
+
+// circleScripts has the scripts that a line can name.
+var circleScripts = map[string]string{
+	"rotate": "return redis.call('lpush', KEYS[1], redis.call('rpop', KEYS[1]))",
+	"count":  "redis.call('rpoplpush', KEYS[1], KEYS[1]) return redis.call('incr', 'turns')",
+	"extend": "return redis.call('pexpire', KEYS[1], ARGV[1])",
+	"move":   "return redis.call('rpoplpush', KEYS[1], KEYS[2])",
+	"lock":   "redis.call('rpoplpush', KEYS[1], KEYS[2]) return redis.call('set', 'lock', 1, 'ex', 30)",
+	"retry":  "redis.call('del', 'lock') return redis.call('lpush', KEYS[1], redis.call('rpop', KEYS[2]))",
+}
+
+// lowMember is a store with queues, which gets the writes that its member lets pass on a low disk.
+type lowMember struct {
+	*scripted
+	logged int // bytes
+}
+
+func newLowMember(t *testing.T) *lowMember {
+	t.Helper()
+	m := &lowMember{scripted: newScripted(t, release.Current)}
+	m.mustRun("XGROUP CREATE events_ g 0 MKSTREAM; RPUSH ring_ a b c; SADD left_ a b; SET name_ v EX 100000; SET turns 10000", 0)
+	m.mustRun("RPUSH ring^ a b c; SET name^ v EX 100000; SET step1_ v", 0)
+	for i := range queuedJobs {
+		m.mustRun("RPUSH jobs_ #; XADD events_ #-1 f v; SET key#_ v", i)
+	}
+	m.mustRun("XREADGROUP GROUP g stuck COUNT 1 STREAMS events_ >", 0)
+	m.stamps.LowDisk = true
+	m.Store.EndLowDisk()
+	m.logged = 0
+	return m
+}
+
+// wordsOf expands a command for some round. # is its number, + the next one, ~ a number that falls, and _ the padding.
+// ^ is a shorter padding, because other rules bound the large arguments of scripts. The parts of a transaction are divided by &.
+func wordsOf(line string, round int) []string {
+	expand := strings.NewReplacer("#", strconv.Itoa(round+1), "+", strconv.Itoa(round+2), "~", strconv.Itoa(90_000-round), "_", padding, "^", padding[:1800])
+	var parts [][]string
+	for part := range strings.SplitSeq(line, "&") {
+		words := strings.Fields(expand.Replace(part))
+		if words[0] == "EVAL" {
+			words[1] = circleScripts[words[1]]
+		}
+		parts = append(parts, words)
+	}
+	if len(parts) > 1 {
+		return transactionOf(parts...)
+	}
+	return parts[0]
+}
+
+// run sends some commands, and returns the first refusal.
+func (m *lowMember) run(lines string, round int) (refusal string) {
+	for line := range strings.SplitSeq(lines, ";") {
+		m.Sleep(time.Millisecond)
+		words := wordsOf(line, round)
+		encoded := m.encode(words...)
+		if refusal := m.Store.RefuseCircling(encoded, m.Now); refusal != "" {
+			return refusal
+		}
+		if refusal := m.Store.RefuseOnLowDisk(encoded, m.Now, kv.LogSpace{ForWrites: 20 << 20, ForDeletions: 21 << 20}); refusal != "" {
+			return refusal
+		}
+		reply := m.log(words...)
+		require.NotEqual(m.T, byte('-'), reply[0], reply)
+		m.logged += len(encoded)
+	}
+	return ""
+}
+
+func (m *lowMember) mustRun(lines string, round int) {
+	require.Empty(m.T, m.run(lines, round), "%s in round %d", lines, round)
+}
+
+// circle repeats some commands until they are refused.
+func (m *lowMember) circle(lines string) {
+	for round := 0; m.logged < 3*allowance; round++ {
+		if refusal := m.run(lines, round); refusal != "" {
+			require.Contains(m.T, refusal, "writes that free nothing", lines)
+			return
+		}
+	}
+	require.Fail(m.T, "no refusal", lines)
+}
+
+func TestWritesThatCircleAreRefused(t *testing.T) {
+	for _, lines := range []string{
+		"XREADGROUP GROUP g stuck STREAMS events_ 0",
+		"XREADGROUP GROUP g new# STREAMS events_ 0",
+		"XCLAIM events_ g stuck 0 1-1 JUSTID",
+		"XCLAIM events_ g a 0 1-1; XCLAIM events_ g longer 0 1-1",
+		"XAUTOCLAIM events_ g other 0 0",
+		"XACK events_ g 1-1; XCLAIM events_ g stuck 0 1-1 FORCE",
+		"XGROUP SETID events_ g 0; XREADGROUP GROUP g c COUNT 1 STREAMS events_ >; XACK events_ g 1-1",
+		"RPOPLPUSH ring_ ring_",
+		"BRPOPLPUSH ring_ ring_ 1",
+		"LMOVE jobs_ active LEFT LEFT; LMOVE active jobs_ LEFT LEFT",
+		"SMOVE left_ right a; SMOVE right left_ a",
+		"RENAME ring_ other; RENAME other ring_",
+		"RENAME step#_ step+_",
+		"PEXPIRE name_ ~000",
+		"RPOPLPUSH jobs_ active & RPOPLPUSH active jobs_",
+		"EVAL rotate 1 ring^",
+		"EVAL rotate 1 ring^ token#",
+		"EVAL count 1 ring^",
+		"EVAL extend 1 name^ 10000#000",
+	} {
+		t.Run(lines, func(t *testing.T) {
+			m := newLowMember(t)
+			m.circle(lines)
+			require.Greater(t, m.logged, allowance/3)
+		})
+	}
+}
+
+// drainers has the commands of a worker for one job.
+var drainers = []string{
+	"LMOVE jobs_ active_ LEFT LEFT; LREM active_ 1 #",
+	"LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ done_ LEFT LEFT",
+	"LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ done_ LEFT LEFT; LTRIM done_ 0 9",
+	"XREADGROUP GROUP g w COUNT 1 STREAMS events_ >; XACK events_ g +-1",
+	"XREADGROUP GROUP g w COUNT 1 NOACK STREAMS events_ >",
+	"XREADGROUP GROUP g w COUNT 9 STREAMS events_ >; XREADGROUP GROUP g w COUNT 1 STREAMS events_ 0; XACK events_ g +-1",
+	"XREADGROUP GROUP g dead COUNT 9 STREAMS events_ >; XAUTOCLAIM events_ g w 0 +-1 COUNT 1; XACK events_ g +-1; XDEL events_ +-1",
+	"XREADGROUP GROUP g dead COUNT 9 STREAMS events_ >; XCLAIM events_ g w 0 +-1; XCLAIM events_ g w 0 +-1 JUSTID; XACKDEL events_ g IDS 1 +-1",
+	"EXPIRE key#_ 100",
+}
+
+func TestWorkersThatDrainAreNeverRefused(t *testing.T) {
+	for _, lines := range drainers {
+		t.Run(lines, func(t *testing.T) {
+			m := newLowMember(t)
+			for _, circle := range []string{"RPOPLPUSH ring_ ring_", "LMOVE ring_ ring_ LEFT RIGHT", "LMOVE ring_ ring_ RIGHT LEFT"} {
+				m.circle(circle) // leaves an eighth of the allowance
+			}
+			for round := range queuedJobs - 1 {
+				m.mustRun(lines, round)
+			}
+			require.NotEmpty(t, m.run("RPOPLPUSH ring_ ring_", 0), "progress on other keys gives nothing back")
+			m.Store.EndLowDisk()
+			m.mustRun("RPOPLPUSH ring_ ring_", 0)
+		})
+	}
+}
+
+func TestWorkersDrainBesideAClientThatCircles(t *testing.T) {
+	for circle, worker := range map[string]string{
+		"RPOPLPUSH jobs_ jobs_": "RPOPLPUSH jobs_ active_; LPOP active_",
+		"LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ jobs_ LEFT LEFT": "LMOVE jobs_ active_ LEFT LEFT; LPOP active_",
+		"XREADGROUP GROUP g stuck STREAMS events_ 0":                   drainers[5],
+		"XCLAIM events_ g stuck 0 1-1 JUSTID":                          drainers[7],
+	} {
+		t.Run(circle, func(t *testing.T) {
+			m := newLowMember(t)
+			m.circle(circle)
+			turns := 0
+			for round := range queuedJobs / 4 {
+				m.mustRun(worker, round)
+				for i := 0; i < 3 && m.run(circle, 0) == ""; i++ {
+					turns++
+				}
+			}
+			require.Less(t, turns, 50)
+		})
+	}
+}
+
+func TestClaimsWithinAMillisecondAreWaste(t *testing.T) {
+	m := newLowMember(t)
+	claim := wordsOf("XCLAIM events_ g stuck 0 1-1 JUSTID", 0)
+	for calls := 0; m.Store.RefuseCircling(m.encode(claim...), m.Now) == ""; calls++ {
+		require.Less(t, calls*len(padding), allowance)
+		m.log(claim...)
+	}
+}
+
+func TestProgressEndsTheRefusalOfAConsumer(t *testing.T) {
+	m := newLowMember(t)
+	const reread = "XREADGROUP GROUP g stuck COUNT 1 STREAMS events_ 0"
+	m.circle(reread)
+	m.mustRun("XREADGROUP GROUP g stuck STREAMS events_ >", 0)
+	require.NotEmpty(t, m.run(reread, 0))
+	for round := range queuedJobs {
+		m.mustRun("XACK events_ g #-1; "+reread, round)
+	}
+}
+
+func TestRetriesOfJobsWithALockAreNoWaste(t *testing.T) {
+	m := newLowMember(t)
+	for round := range 3000 {
+		m.mustRun("EVAL lock 2 ring^ active; EVAL retry 2 ring^ active", round)
+	}
+}
+
+func TestTheGrowthOfAGroupWithSpaceIsNoWaste(t *testing.T) {
+	m := newLowMember(t)
+	m.mustRun("LPOP jobs_", 0)
+	m.stamps.LowDisk = false
+	for range queuedJobs {
+		m.log(wordsOf("EVAL move 2 ring_ ring_", 0)...)
+	}
+	m.stamps.LowDisk = true
+	m.mustRun("EVAL move 2 ring_ ring_", 0)
+}
