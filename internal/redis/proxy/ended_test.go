@@ -87,3 +87,17 @@ func TestALongPipelineIsReadToItsEndInAnOutage(t *testing.T) {
 	c.s.setAll("no")
 	require.True(t, c.AdmitInput())
 }
+
+func TestALargeFirstCommandIsReadToItsEndInAnOutage(t *testing.T) {
+	begin := func(s *script) talk {
+		c := talk{s.Open(), s}
+		c.Receive([]byte("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$200000\r\n" + strings.Repeat("v", 100_000)))
+		return c
+	}
+	s := newScript(t)
+	c := begin(s)
+	require.False(t, c.AdmitInput(), "it may lack a login")
+	s.setAll("no")
+	require.True(t, c.AdmitInput())
+	require.True(t, begin(seeded(t, "INCR k").s).AdmitInput(), "the group needs no login, and may have frozen unnoticed")
+}

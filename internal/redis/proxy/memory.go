@@ -203,7 +203,7 @@ func (c *Conn) AdmitInput() bool {
 		c.usage.refused = true
 		return false
 	}
-	if c.awaitsAdmission() {
+	if c.awaitsAdmission() && !c.isFailing() && !c.isPaused() {
 		return false
 	}
 	admitted := c.admit(c.commandDemand(), &c.memory.commandTurn)

@@ -69,6 +69,7 @@ func (e *executor) waits(cmd *command.Command) bool {
 func (e *executor) block(req *command.Request) (atOnce bool) {
 	e.conn.DelayPolling()
 	e.settle()
+	e.conn.CloseIfGivenUp(req.Command.Owner == kv.OwnedByProxy)
 	if e.conn.Quitting() || e.killed() {
 		return false
 	}

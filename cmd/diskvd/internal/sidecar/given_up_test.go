@@ -29,6 +29,22 @@ func TestAMemberThatThawsDropsARoundThatItsProxyHasGivenUp(t *testing.T) {
 	})
 }
 
+func TestAMemberThatThawsDropsAWaitThatItsProxyHasGivenUp(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, admin *app) {
+		a, g := r.connect(), r.gates[0]
+		a.check("RPUSH jobs j", ":1")
+		g.set(func() { g.frozen = true })
+		a.send("BLMOVE jobs working LEFT LEFT 1")
+		time.Sleep(1500 * time.Millisecond)
+		require.NoError(r.t, a.conn.Close())
+		time.Sleep(time.Second)
+		g.set(func() { g.frozen = false })
+		time.Sleep(time.Second)
+		admin.check("LLEN jobs", ":1")
+	})
+}
+
 // The kernel of a frozen member takes only the first bytes of a large round, and the end of the link would wait behind the rest.
 func TestTheEndOfALinkOvertakesItsUnsentBytes(t *testing.T) {
 	if !bubble.Real {
