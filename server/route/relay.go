@@ -20,6 +20,7 @@ import (
 type relays struct {
 	links   *outbound
 	dropped atomic.Int64
+	leftBy  atomic.Int64 // uptime; see [Router.AwaitLeaving]
 
 	mu     sync.Mutex
 	byAddr map[string]*relay

@@ -54,11 +54,31 @@ func (rt *Router) awaitMembers(done <-chan struct{}, owing func() []string) bool
 // noteSilence leaves a member out until it answers.
 func (rt *Router) noteSilence(addr string) {
 	if rt.relays.setSilent(addr, true) {
+		rt.relays.leftBy.Store(int64(rt.node.Uptime() + leavingTime))
 		rt.spawn(func() {
 			rt.awaitAnswer(addr)
 			rt.relays.setSilent(addr, false)
 		})
 	}
+}
+
+// leavingTime is the time in which a proxy leaves a member that has lost its leader, if another one is ready.
+const leavingTime = time.Second
+
+// AwaitLeaving delays the answer to a proxy's message while this member has just been cut off from its leader, or as the leader from
+// all others. With that answer, the message would count as delivered, and would follow those that its publisher sends to the next member.
+func (rt *Router) AwaitLeaving() {
+	for rt.node.Uptime() < time.Duration(rt.relays.leftBy.Load()) && rt.isCutOff() {
+		time.Sleep(lookInterval)
+	}
+}
+
+func (rt *Router) isCutOff() bool {
+	v := rt.View()
+	if v.following {
+		return rt.relays.isSilent(v.Addr(v.Leader))
+	}
+	return !v.Known || len(rt.Answering(rt.Siblings())) == 0
 }
 
 // maxProbePause is the longest time between two questions to a silent member that refuses them.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"diskv/internal/redis/proxy"
@@ -44,7 +45,9 @@ type sidecar struct {
 	gaps       int64             // that the proxy had counted before the present event
 }
 
-func addressOf(n *node) string { return "member-" + strconv.Itoa(int(n.id)) }
+func addressOf(n *node) string { return addressAt(int(n.id)) }
+
+func addressAt(index int) string { return "member-" + strconv.Itoa(index) }
 
 func (s *sidecar) addresses() (all []string) {
 	for _, n := range s.w.nodes {
@@ -229,8 +232,19 @@ func identityOf(n *node, r *replica.Replica) []byte {
 			ready = "yes"
 		}
 	}
-	return resp.AppendStrings(resp.AppendArray(nil, 12), "cluster_id", "1", "member", addressOf(n), "supported_level", release.Current.String(),
+	return resp.AppendStrings(resp.AppendArray(nil, 14), "unheard", unheardBy(n, r), "cluster_id", "1", "member", addressOf(n), "supported_level", release.Current.String(),
 		"feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
+}
+
+// unheardBy lists the members that a leader has not heard for a second.
+func unheardBy(n *node, r *replica.Replica) string {
+	var addresses []string
+	for id, m := range r.Status().Members {
+		if m.Silence > time.Second && id != int(n.id) {
+			addresses = append(addresses, addressAt(id))
+		}
+	}
+	return strings.Join(addresses, " ")
 }
 
 func (s *sidecar) follow(a *application) {

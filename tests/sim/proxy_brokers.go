@@ -85,6 +85,12 @@ func (b *broker) tick() {
 	b.followers = slices.DeleteFunc(b.followers, func(l *link) bool { return l.ended })
 	b.ring.Tick(b.limit)
 	b.report()
+	for _, id := range b.ring.Witnessed() {
+		b.relay(func(other *broker) {
+			other.ring.Lose(id)
+			other.reportNews()
+		})
+	}
 }
 
 func (b *broker) reportNews() {

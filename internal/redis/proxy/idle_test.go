@@ -54,3 +54,13 @@ func TestProbesHurryForASecondWhenTheChosenMemberFails(t *testing.T) {
 		require.Equal(t, proxy.ProbeInterval, s.Members().Interval())
 	}
 }
+
+func TestTheProxyLeavesAMemberThatItsLeaderDoesNotHear(t *testing.T) {
+	s := newScript(t)
+	s.unheard = map[string]string{"c": "b"}
+	s.pass(time.Second)
+	require.Equal(t, "a", s.Members().Current())
+	s.unheard["c"] = "a"
+	s.pass(2 * proxy.ProbeInterval)
+	require.Equal(t, "b", s.Members().Current())
+}

@@ -46,6 +46,7 @@ type script struct {
 	states   map[string]string // of each member: yes, no, silent or dead
 	sessions []string
 	disks    map[string]string
+	unheard  map[string]string // by each member
 }
 
 func newScript(tb testing.TB) *script {
@@ -73,6 +74,9 @@ func (s *script) pass(d time.Duration) {
 				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
 				require.NoError(s.tb, err)
 				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disks[address])})
+				for _, word := range []string{"member", address, "unheard", s.unheard[address]} {
+					v.Elems = append(v.Elems, resp.Value{Str: []byte(word)})
+				}
 				s.Members().Answered(address, v)
 			}
 		}

@@ -7,6 +7,8 @@
 // On the link of such a subscriber, the member follows each message with a mark, which has its ID. It also sends its [Position] before
 // each confirmation and once a second, because the cursor of a quiet channel would otherwise fall out of the ring.
 //
+// Each member also announces the ID of its last message each second, and a little later those of the others. That reveals lost messages.
+//
 // Invariants:
 //
 //  1. A member delivers the messages of a source in their order. It reports each one that it lacks before it delivers the next.

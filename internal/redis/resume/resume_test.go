@@ -124,6 +124,33 @@ func TestACursorKeepsABoundedNumberOfFormerSources(t *testing.T) {
 	require.False(t, c.Pass(plain(own+maxSources, 1)))
 }
 
+func TestAMemberWitnessesTheMessagesOfOthersOnceAfterTwoSeconds(t *testing.T) {
+	r := NewRing(own)
+	r.Reach(plain(own, 5))
+	r.Reach(plain(own+1, 7))
+	var witnessed [][]ID
+	for range 4 {
+		r.Tick(plenty)
+		witnessed = append(witnessed, r.Witnessed())
+	}
+	require.Equal(t, [][]ID{nil, nil, {plain(own+1, 7)}, nil}, witnessed)
+}
+
+func TestAProcessThatEndedBeforeTheAbsenceIsNoGap(t *testing.T) {
+	r := NewRing(own)
+	r.Reach(plain(own+1, 7))
+	resume := func() (gap bool) {
+		c := Cursor{plain(own, 0), {Source: Log}}
+		from, _ := r.Replay(c, nil)
+		return c.Resume(from)
+	}
+	require.True(t, resume(), "it may have published meanwhile")
+	for range keepTicks + 2 {
+		r.Tick(plenty)
+	}
+	require.False(t, resume())
+}
+
 func TestOnlyAMessageThatWasGivenUpAndOvertakenIsOutOfTurn(t *testing.T) {
 	var turns Turns
 	early := func(number uint64) Turn { return Turn{Publisher: 7, Number: number} }

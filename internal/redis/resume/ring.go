@@ -11,6 +11,8 @@ const (
 	// KeepTime is the least time for which a ring keeps a message, while it has the memory.
 	KeepTime  = 5 * time.Second
 	keepTicks = int64(KeepTime / TickInterval)
+	// witnessTicks is the time after which a message that one member has got is overdue at the others. It leaves time for a replay.
+	witnessTicks = 2
 	// forgetTicks is the silence after which the process of a source counts as ended. A subscriber that was away for that
 	// long has a gap anyway.
 	forgetTicks = 6 * keepTicks
@@ -30,8 +32,9 @@ type Ring struct {
 // source is the progress of one source, in which Missed <= dropped <= Latest.
 type source struct {
 	Progress
-	dropped Seq   // the last message that the history lacks
-	heard   int64 // tick
+	dropped Seq                   // the last message that the history lacks
+	heard   int64                 // tick
+	past    [witnessTicks + 2]Seq // Latest at the last ticks, the newest first
 }
 
 // NewRing returns the ring of a process. It keeps nothing until it is wanted.
@@ -146,8 +149,23 @@ func (r *Ring) Tick(limit int64) {
 	r.sources[0].heard = r.ticks
 	r.sources[1].heard = r.ticks
 	r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return r.ticks-s.heard > forgetTicks })
+	for _, s := range r.sources {
+		copy(s.past[1:], s.past[:])
+		s.past[0] = s.Latest.Seq
+	}
 	r.trim(limit)
 	r.history.dropIndex()
+}
+
+// Witnessed returns the messages of other processes that have become overdue with the last tick, as the last ID of each. The member
+// announces them like its own. Otherwise one that is cut off from only their source would take that for ended, and report no gap.
+func (r *Ring) Witnessed() (ids []ID) {
+	for _, s := range r.sources[2:] {
+		if overdue := s.past[witnessTicks]; overdue != s.past[witnessTicks+1] {
+			ids = append(ids, ID{s.Latest.Source, overdue})
+		}
+	}
+	return ids
 }
 
 // Bytes returns the memory of the kept messages.
@@ -187,6 +205,7 @@ func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*M
 		id.Seq = later(id.Seq, c[known].Seq)
 		passed = append(passed, id)
 	}
+	from = slices.DeleteFunc(from, func(p Progress) bool { return c.find(p.Latest.Source) < 0 && r.hasEnded(p.Latest.Source) })
 	for m := range r.history.on(channels) {
 		if i := passed.find(m.ID.Source); i >= 0 && passed[i].Before(m.ID.Seq) {
 			messages = append(messages, m)
@@ -194,3 +213,6 @@ func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*M
 	}
 	return from, messages
 }
+
+// hasEnded reports whether a process has been silent for longer than a subscriber may be away.
+func (r *Ring) hasEnded(name Source) bool { return r.ticks-r.find(name).heard > keepTicks+1 }

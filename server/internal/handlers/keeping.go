@@ -36,12 +36,12 @@ func (k *keeping) begin(m *Member) {
 
 // Announcer returns the function for [pubsub.Broker.OnAnnouncement].
 func Announcer(router *route.Router) func(resume.ID, bool) {
-	return func(own resume.ID, hasFollowers bool) {
+	return func(id resume.ID, hasFollowers bool) {
 		siblings := router.Siblings()
 		if hasFollowers {
 			router.RelayNotice(siblings, resp.AppendCommand(nil, keepCommand...))
 		}
-		router.RelayNotice(siblings, resp.AppendCommand(nil, []byte("DISKV.MEMBER"), []byte("PUBLISHED"), own.Append(nil)))
+		router.RelayNotice(siblings, resp.AppendCommand(nil, []byte("DISKV.MEMBER"), []byte("PUBLISHED"), id.Append(nil)))
 	}
 }
 

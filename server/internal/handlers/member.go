@@ -42,7 +42,7 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
 	subcommand{name: "published", arity: 3, since: "0.7.0",
 		syntax: "id", summary: "Names the last message of another member.", run: membersOnly(memberPublished), usage: []string{
-			"PUBLISHED <id>", "    Note that the sender has relayed its messages up to this id."}},
+			"PUBLISHED <id>", "    Note that the messages up to this id should have arrived."}},
 	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
 	subcommand{name: "source", arity: 3, since: "0.6.0",

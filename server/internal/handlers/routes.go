@@ -55,6 +55,9 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 	if left, _ := m.Pipelines.PauseLeft(m.Node.Uptime()); left > 0 {
 		fields = append(fields, "paused", "yes")
 	}
+	if unheard := m.unheard(); unheard != "" {
+		fields = append(fields, "unheard", unheard)
+	}
 	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }
 
@@ -65,6 +68,18 @@ func (m *Member) readiness() string {
 		return "yes"
 	}
 	return "no"
+}
+
+// unheard lists the members that this one leads, but does not hear. They may still hear it, and so call themselves ready.
+func (m *Member) unheard() string {
+	if !m.Router.View().Leading {
+		return ""
+	}
+	var indexes []string
+	for id := range m.Subscribers.Directory.Unheard().All() {
+		indexes = append(indexes, strconv.Itoa(int(id)))
+	}
+	return strings.Join(indexes, " ")
 }
 
 // roster returns a short checksum of the members' addresses. When it changes, a proxy asks DISKV.ROUTES for them.

@@ -82,6 +82,7 @@ type Router interface {
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
 	BeginRelay(addrs []string, commands [][]byte) (await func() []int64)
+	AwaitLeaving()
 	RelayLater(addrs []string, command []byte)
 
 	HasPrograms() bool

@@ -84,7 +84,7 @@ func (e *executor) deliver(messages []*request) {
 		e.deliverOwn(messages, receivers)
 	case !e.conn.Gone(): // a proxy awaits them
 		e.deliverOwn(messages, receivers)
-		e.member.Subscribers.Directory.AwaitLeaving()
+		e.member.Router.AwaitLeaving()
 	}
 	for i, req := range messages {
 		req.outcome, req.reply = replica.Done, resp.AppendInt(nil, receivers[i])

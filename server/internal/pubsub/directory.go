@@ -37,7 +37,6 @@ type Directory struct {
 	patterns map[string]int64         // of all members
 	index    patternIndex             // of patterns
 	peers    []*peer
-	heardAny time.Duration // uptime of the last update of any peer
 	heard    chan struct{} // closed at the next update; nil: nobody waits
 }
 
@@ -147,7 +146,6 @@ func (d *Directory) Receive(from uint8, note []byte) {
 	}
 	now := d.link.Uptime()
 	d.distrustSilent(now)
-	d.heardAny = now
 	p.heard = now
 	p.gone = false
 	if len(p.counts) <= fewTopics {

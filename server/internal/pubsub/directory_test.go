@@ -396,22 +396,3 @@ func TestAnEarlierSilenceCountsAsTheWaitOfASubscription(t *testing.T) {
 		require.EqualValues(t, -1, frozen.counted("news", "news"), "it knows that its counts are outdated")
 	})
 }
-
-func TestAMemberThatIsCutOffLetsItsProxiesLeaveBeforeItAnswers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, b := newListed(0), newListed(1)
-		d := a.broker.directory
-		d.Renew(paxos.FirstMembers(3).Without(0), 0)
-		time.Sleep(time.Minute)
-		b.renew(true)
-		b.deliver(a)
-		heard := time.Now()
-		d.AwaitLeaving()
-		require.Zero(t, time.Since(heard))
-		time.Sleep(trustTime)
-		d.AwaitLeaving()
-		require.Equal(t, leavingTime, time.Since(heard))
-		d.AwaitLeaving()
-		require.Equal(t, leavingTime, time.Since(heard), "it waits once")
-	})
-}

@@ -21,7 +21,7 @@ type keeper struct {
 
 	memory   *mempool.Pool
 	counted  int64 // bytes of the ring in that pool
-	announce func(own resume.ID, hasFollowers bool)
+	announce func(id resume.ID, hasFollowers bool)
 
 	ring      *resume.Ring
 	followers map[*Subscriber]struct{}
@@ -79,6 +79,11 @@ func (k *keeper) tick() {
 		k.want()
 	}
 	k.report()
+	if k.keeps.Load() {
+		for _, id := range k.ring.Witnessed() {
+			k.announce(id, false)
+		}
+	}
 }
 
 // report sends the position to the followers and to the other members. Only that reveals that their last messages were lost on the way.

@@ -10,9 +10,9 @@ import (
 
 // This file has what the other members and the handlers ask of a broker's keeper.
 
-// OnAnnouncement sets the function that tells the other members the ID of this one's last plain message, and whether it needs their
+// OnAnnouncement sets the function that tells the other members the ID of a plain message that they should have, and whether this one needs their
 // messages kept. It runs under the lock of the broker, and must not block. The broker must not be in use yet.
-func (b *Broker) OnAnnouncement(announce func(own resume.ID, hasFollowers bool)) {
+func (b *Broker) OnAnnouncement(announce func(id resume.ID, hasFollowers bool)) {
 	b.keeper.announce = announce
 }
 
