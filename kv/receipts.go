@@ -22,12 +22,15 @@ func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) se
 	if cmd.Owner != OwnedByProxy || !a.write && !a.read.applies {
 		return session.Capacity{}
 	}
-	share := session.HeldShare(s.limit(), cmd.limit())
+	share := s.heldShare(cmd)
 	if !a.write {
 		share /= keptForReads
 	}
 	return s.sessions.CapacityFor(op, share)
 }
+
+// heldShare returns the memory for held replies, as a command sees it.
+func (s *Store) heldShare(cmd *Command) int64 { return session.HeldShare(s.limit(), cmd.limit()) }
 
 // changesKeys reports whether the present command has changed a key. A script that it has cached does not count.
 func (s *Store) changesKeys() bool {
@@ -49,7 +52,7 @@ func (s *Store) reclaimHeld(size int) {
 // HeldReplies returns the size of the replies that the store holds for diskvd proxy, which are no part of [Store.Memory]. stuck means
 // that old ones make writes wait. It is not meant for embedding.
 func (s *Store) HeldReplies() (bytes int64, stuck bool) {
-	return s.sessions.HeldBytes(), s.sessions.Stuck(session.HeldShare(s.limit(), new(Command).limit()), s.now())
+	return s.sessions.HeldBytes(), s.sessions.Stuck(s.heldShare(new(Command)), s.now())
 }
 
 // hasReceipts reports whether a command is DISKV.REVOKE ACK|RENEW|REFUND receipts. It may be repeated, so it ignores any session.
@@ -78,10 +81,11 @@ func (s *Store) sessionFor(option string, text []byte, seq uint64) (e session.Se
 	if option == relay.Refund {
 		return e, e.Seq == seq && e.Effect.IsPop() && e.Reply != nil
 	}
+	isRound := e.Effect.Kind == session.Round
 	if option == relay.Renew {
-		return e, e.Seq == seq && e.Effect.Held
+		return e, e.Effect.Held && (e.Seq == seq || isRound && relay.SameRound(e.Seq, seq))
 	}
-	return e, e.Seq <= seq && e.Effect.Held
+	return e, e.Seq <= seq && (e.Effect.Held || isRound)
 }
 
 // takeReceipts executes a command that [hasReceipts]. Its reply is the number of pops whose elements have returned.

@@ -55,7 +55,7 @@ func (s *Store) SessionTime(logTime int64) int64 { return logTime + s.sessions.O
 // if no check refused it, or if a member's session got a refusal that depends on the state.
 func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string) []byte {
 	s.work += work.Key
-	op, kept, refused := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+	op, kept, refused := s.admitOperation(cmd)
 	switch {
 	case refused != "":
 		s.pipeline.replies.full = s.pipeline.replies.full || a.read.applies // no write may overtake a failed read
@@ -67,6 +67,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 		return append(dst, kept...)
 	}
 
+	refusal = cmp.Or(refusal, s.sessions.RefuseEntry(&op, s.heldShare(cmd)))
 	start, capacity := len(dst), s.capacityFor(cmd, a, op)
 	if a.values > 0 || a.read.applies { // only then can its member stop the later writes of its pipeline
 		a.hold.capacity = capacity
@@ -99,6 +100,14 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	effect.Held = held
 	s.space.Account(s.sessions.Record(op, a.shard, effect, reply, s.now()))
 	return dst
+}
+
+// admitOperation asks the session of a command about it.
+func (s *Store) admitOperation(cmd *Command) (op session.Operation, kept []byte, refusal string) {
+	if cmd.Owner == OwnedByProxy && relay.IsShared(cmd.Seq) && s.has(release.SharedSessions) {
+		return s.sessions.AdmitToRound(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+	}
+	return s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
 }
 
 // keepsLargeReply reports whether a session keeps a reply above [MaxSessionReply]. The clients of a member know nothing of sessions,

@@ -35,3 +35,6 @@ const VitalSelects = Seventh
 
 // FirstCopies lets a member mark all forwarded writes of a pipeline that have no other copy. Full memory can then refuse them before the log.
 const FirstCopies = Seventh
+
+// SharedSessions lets the operations of a proxy's round share one session, which keeps all their replies.
+const SharedSessions = Seventh

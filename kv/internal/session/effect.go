@@ -5,11 +5,11 @@ import "diskv/kv/internal/keyspace"
 // Effect describes the last operation of a session, from feature level 0.6 on. It stays behind when a shard moves.
 type Effect struct {
 	Kind Kind
-	DB   uint8  // of a pop; otherwise 0
-	Key  string // of a pop whose reply does not name it; otherwise empty
-	Held bool   // the reply stays until its proxy acknowledges it; see hold.go
+	DB   uint8 // of a pop; otherwise 0
+	Held bool  // the reply stays until its proxy acknowledges it; see hold.go
 	// Overdue marks a held reply that gives way, unless its proxy renews it in time.
 	Overdue bool
+	Key     string // of a pop whose reply does not name it; otherwise empty
 }
 
 // Kind is the kind of an operation. The numbers belong to the format of images.
@@ -28,6 +28,8 @@ const (
 	Revoked
 	// PoppedFromSet is an SPOP that has taken members.
 	PoppedFromSet
+	// Round stands for all operations of a proxy's round, from feature level 0.7 on; see round.go.
+	Round
 )
 
 // MaxPopKey is the length of the longest [Effect.Key]. It belongs to the log format.
@@ -39,7 +41,7 @@ func (e Effect) IsPop() bool {
 }
 
 func (e Effect) valid() bool {
-	if e.Kind > PoppedFromSet || e.Kind == PoppedFromSet && e.Key == "" {
+	if e.Kind > Round || e.Kind == PoppedFromSet && e.Key == "" {
 		return false
 	}
 	return (e.DB == 0 && e.Key == "" || e.IsPop()) && e.DB < keyspace.MaxDatabases && (e.Held || !e.Overdue)

@@ -18,6 +18,8 @@ import (
 //	birth u64 (ms), random u64, seq u64, shard u16, flags u8, database u8, used i64 (ms),
 //	reply u32 + bytes, owner u32 + bytes if there is one, key u32 + bytes if there is one
 //
+// The reply of a [Round] is its list of entries (round.go). A chunk never has such a list.
+//
 // A session in a chunk of a migration:
 //
 //	birth u64 (ms), random u64, seq u64, shard u16, flags u8,
@@ -130,12 +132,19 @@ func ReadEntry(in *wire.Reader) (e Session, valid bool) {
 	e.Effect = Effect{Kind: Kind(flags &^ (withHold | withOverdue | withKey) >> kindShift), DB: in.Uint8(), Held: flags&withHold != 0, Overdue: flags&withOverdue != 0}
 	hasKey := flags&withKey != 0
 	flags &= 1<<kindShift - 1
-	e.Used, e.Reply = in.Int64(), in.Bytes(MaxPoppedReply)
+	e.Used = in.Int64()
+	sound := true
+	if e.Effect.Kind == Round {
+		e.Reply = in.Bytes(maxRoundBytes)
+		e.held, sound = e.measureRound()
+	} else {
+		e.Reply = in.Bytes(MaxPoppedReply)
+	}
 	e.Owner = readOwner(in, flags)
 	if hasKey {
 		e.Effect.Key = string(in.Bytes(MaxPopKey))
 	}
-	return e, e.validHead(flags) && e.Effect.valid() && hasKey == (e.Effect.Key != "") && (flags&withoutReply != 0) == (len(e.Reply) == 0)
+	return e, sound && e.validHead(flags) && e.Effect.valid() && hasKey == (e.Effect.Key != "") && (flags&withoutReply != 0) == (len(e.Reply) == 0)
 }
 
 // Reader reads the sessions records of an image. The zero value is ready.
@@ -154,6 +163,8 @@ func (r *Reader) ReadRecord(in *wire.Reader, count uint32, level release.Level, 
 		switch {
 		case in.Err() != nil:
 		case !valid || e.Owner != "" && level < release.SessionOwners || e.Effect != Effect{} && level < release.Revocations:
+			in.Fail(image.ErrEntry)
+		case e.Effect.Kind == Round && level < release.SharedSessions:
 			in.Fail(image.ErrEntry)
 		case r.last.Compare(e.ID) >= 0:
 			in.Fail(image.ErrOrder)

@@ -33,8 +33,8 @@ const (
 	small     replyClass = iota // does not count toward MaxReplies
 	largeRead                   // dropped first
 	large
-	held                         // with the class of its size added; see hold.go
-	overdue = held + sizeClasses // the same
+	held                          // with the class of its size added, or ofRounds; see hold.go
+	overdue = held + ofRounds + 1 // the same
 )
 
 func idleLess(a, b idleSession) bool {
@@ -51,29 +51,57 @@ func newIdle() ordered.Tree[idleSession] { return ordered.New(keyspace.Degree, i
 
 func (e *Session) idle() idleSession {
 	i := idleSession{class: large, used: e.Used, id: e.ID}
+	size := sizeClassOf(len(e.Reply))
+	if e.Effect.Kind == Round {
+		size = ofRounds
+	}
 	switch {
 	case len(e.Reply) <= SmallReply || e.Effect.Kind == Revoked:
 		i.class = small
 	case e.Effect.Overdue:
-		i.class = overdue + sizeClassOf(len(e.Reply))
+		i.class = overdue + size
 	case e.Effect.Held:
-		i.class = held + sizeClassOf(len(e.Reply))
+		i.class = held + size
+	case e.Effect.Kind == Round:
+		i.class = small
 	case e.Effect.Kind == Read:
 		i.class = largeRead
 	}
 	return i
 }
 
-// counted returns the bytes of the reply that count toward MaxReplies, and those that are held.
-func (e *Session) counted() (replyBytes, heldBytes int64) {
-	switch class := e.idle().class; {
-	case class == small:
-		return 0, 0
-	case class >= held:
-		return 0, int64(len(e.Reply))
-	default:
-		return int64(len(e.Reply)), 0
+// usage has the bytes of replies that count toward each bound.
+type usage struct {
+	droppable int64              // toward MaxReplies
+	held      [sizeClasses]int64 // by the class of their size
+	loose     int64              // the rest of the rounds
+}
+
+// add adds another usage with a sign.
+func (u *usage) add(other usage, sign int64) {
+	u.droppable += sign * other.droppable
+	u.loose += sign * other.loose
+	for class, bytes := range other.held {
+		u.held[class] += sign * bytes
 	}
+}
+
+func (e *Session) usage() (u usage) {
+	size := int64(len(e.Reply))
+	if e.Effect.Kind == Round {
+		u.loose = size
+		for class, bytes := range e.held {
+			u.held[class] = int64(bytes)
+			u.loose -= int64(bytes)
+		}
+		return u
+	}
+	if class := e.idle().class; class >= held {
+		u.held[sizeClassOf(len(e.Reply))] = size
+	} else if class != small {
+		u.droppable = size
+	}
+	return u
 }
 
 // markOf returns the mark for sessions born with id or before.
@@ -172,7 +200,7 @@ func (t *Table) markForgotten(mark ID, closed int64) {
 
 // ExceedsShare reports whether the replies take more than their share of a memory limit; 0 means no limit.
 func (t *Table) ExceedsShare(limit int64) bool {
-	return limit != 0 && t.replyBytes > shareOf(limit)
+	return limit != 0 && t.usage.droppable > shareOf(limit)
 }
 
 // shareOf returns the memory for replies under a memory limit.

@@ -26,6 +26,9 @@ const (
 	reclaimPerCommand = 1024
 )
 
+// ofRounds takes the place of a size class in the order of eviction, because a round may hold replies of all sizes.
+const ofRounds = sizeClasses
+
 // stuckMillis is the age beyond which a working proxy has acknowledged a reply.
 const stuckMillis = 2000
 
@@ -58,10 +61,9 @@ type Capacity struct {
 
 // CapacityFor returns the capacity for an operation. A class takes a reply of any of its sizes until its part of the share is used up.
 func (t *Table) CapacityFor(op Operation, share int64) Capacity {
-	c, others := Capacity{holds: true}, t.heldBytes
-	others[sizeClassOf(int(op.replaced))] -= op.replaced
-	for class, bytes := range others {
-		c.full[class] = bytes >= share/classDivisors[class]
+	c := Capacity{holds: true}
+	for class, bytes := range t.usage.held {
+		c.full[class] = bytes-op.replaced.held[class] >= share/classDivisors[class]
 	}
 	return c
 }
@@ -78,13 +80,13 @@ func (c Capacity) Exceeds(size int) bool { return c.holds && size > MaxPoppedRep
 func (c Capacity) wants(size int) bool { return c.holds && size > SmallReply && size <= MaxPoppedReply }
 
 // HeldBytes returns the size of the held replies.
-func (t *Table) HeldBytes() int64 { return t.heldBytes[0] + t.heldBytes[1] + t.heldBytes[2] }
+func (t *Table) HeldBytes() int64 { return t.usage.held[0] + t.usage.held[1] + t.usage.held[2] }
 
 // Stuck reports whether a class is full, and has a reply that a working proxy would have acknowledged.
 func (t *Table) Stuck(share, now int64) bool {
 	for class, full := range t.CapacityFor(Operation{}, share).full {
-		_, old := t.unusedSince(held+replyClass(class), now+t.offset-stuckMillis)
-		_, marked := t.unusedSince(overdue+replyClass(class), now+t.offset)
+		_, old := t.unusedSince(held, replyClass(class), now+t.offset-stuckMillis)
+		_, marked := t.unusedSince(overdue, replyClass(class), now+t.offset)
 		if full && (old || marked) {
 			return true
 		}
@@ -92,10 +94,15 @@ func (t *Table) Stuck(share, now int64) bool {
 	return false
 }
 
-// unusedSince returns the least recently used session of a class, unless it was used after some ms of session time.
-func (t *Table) unusedSince(class replyClass, since int64) (id ID, found bool) {
-	first, found := t.firstFrom(class)
-	return first.id, found && first.class == class && first.used <= since
+// unusedSince returns a held or an overdue session that has had no use after some ms of session time. It is the least recently used one
+// of a size class, or else of the rounds.
+func (t *Table) unusedSince(state, size replyClass, since int64) (id ID, found bool) {
+	for _, class := range [...]replyClass{state + size, state + ofRounds} {
+		if first, found := t.firstFrom(class); found && first.class == class && first.used <= since {
+			return first.id, true
+		}
+	}
+	return ID{}, false
 }
 
 // Reclaim drops and marks old replies, for a write whose reply of some size has found no space. It returns their number.
@@ -103,11 +110,11 @@ func (t *Table) Reclaim(size int, now int64) (changed int, grown int64) {
 	before, class := t.bytes, sizeClassOf(size)
 	now += t.offset
 	for ; changed < reclaimPerCommand; changed++ {
-		if id, found := t.unusedSince(overdue+class, now-graceMillis); found {
-			t.Acknowledge(id)
+		if id, found := t.unusedSince(overdue, class, now-graceMillis); found {
+			t.dropHeld(id)
 			continue
 		}
-		id, found := t.unusedSince(held+class, now-leaseMillis)
+		id, found := t.unusedSince(held, class, now-leaseMillis)
 		if !found {
 			break
 		}
@@ -116,6 +123,17 @@ func (t *Table) Reclaim(size int, now int64) (changed int, grown int64) {
 		t.remember(e)
 	}
 	return changed, t.bytes - before
+}
+
+// dropHeld drops the held replies of a session whose proxy may yet ask for them.
+func (t *Table) dropHeld(id ID) {
+	e := t.Get(id)
+	if e.Effect.Kind != Round {
+		t.Acknowledge(id)
+		return
+	}
+	e.dropHeldOfRound()
+	t.remember(e)
 }
 
 // Get returns a session, or the zero value.
@@ -131,11 +149,12 @@ func (t *Table) Renew(id ID, now int64) {
 	t.remember(e)
 }
 
-// Acknowledge drops the held reply of a session that the table has.
+// Acknowledge drops the held reply of a session that the table has, or all entries of its round.
 func (t *Table) Acknowledge(id ID) (grown, due int64) {
 	before := t.bytes
 	e := t.Get(id)
 	e.Reply, e.Effect = nil, Effect{}
+	e.held = roundBytes{}
 	t.remember(e)
 	return t.change(before)
 }

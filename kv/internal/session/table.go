@@ -64,11 +64,12 @@ const sessionMemory = 120
 // one replaces it.
 type Session struct {
 	ID    ID
-	Seq   uint64   // number of the last executed operation
-	Reply []byte   // its reply, in RESP3; nil: not kept
-	Shard shard.ID // shard of its keys, or 0; a copy of the reply moves with the shard
-	Used  int64    // ms of session time: the last use, or the birth if that is later
-	Owner string   // empty: none
+	Seq   uint64     // number of the last executed operation
+	Reply []byte     // its reply, in RESP3; nil: not kept
+	Shard shard.ID   // shard of its keys, or 0; a copy of the reply moves with the shard
+	held  roundBytes // of a [Round]
+	Used  int64      // ms of session time: the last use, or the birth if that is later
+	Owner string     // empty: none
 
 	Effect Effect // of the operation
 }
@@ -96,17 +97,15 @@ func newTree() ordered.Tree[Session] {
 // Invariants:
 //
 //  1. idle has exactly the sessions in all, without the mark. There is at most one mark.
-//  2. bytes is the total size of all, and replyBytes that of the replies which may be dropped. It is at
-//     most MaxReplies. heldBytes is that of the held replies, by the class of their size.
+//  2. bytes is the total size of all, and usage the sum of their usages. The replies that may be dropped have at most MaxReplies.
 type Table struct {
-	all        ordered.Tree[Session]
-	idle       ordered.Tree[idleSession] // in the order of eviction
-	mark       ID                        // takes the place of the forgotten sessions; zero: none
-	closed     int64                     // ms: sessions born up to then take no new operation
-	offset     int64                     // ms: session time minus log time
-	bytes      int64
-	replyBytes int64
-	heldBytes  [sizeClasses]int64
+	all    ordered.Tree[Session]
+	idle   ordered.Tree[idleSession] // in the order of eviction
+	mark   ID                        // takes the place of the forgotten sessions; zero: none
+	closed int64                     // ms: sessions born up to then take no new operation
+	offset int64                     // ms: session time minus log time
+	bytes  int64
+	usage  usage
 }
 
 // NewTable returns an empty table.
@@ -156,7 +155,11 @@ type Operation struct {
 	seq      uint64
 	owner    string
 	known    bool  // the table has the session
-	replaced int64 // bytes of the held reply to its last operation
+	replaced usage // that ends with this operation
+
+	inRound bool
+	list    []byte     // the entries of its round so far
+	held    roundBytes // of these
 }
 
 // Admit decides about operation seq of a session. It returns a refusal, or the kept reply of a repeated
@@ -169,6 +172,15 @@ type Operation struct {
 //  3. A remembered operation gets its reply. No later check may refuse it now, if none did when it
 //     was executed.
 func (t *Table) Admit(id ID, seq uint64, owner string, now int64) (op Operation, kept []byte, refusal string) {
+	return t.admit(id, seq, owner, now, false)
+}
+
+// AdmitToRound is [Table.Admit] for an operation that shares its session with the others of its round.
+func (t *Table) AdmitToRound(id ID, seq uint64, owner string, now int64) (op Operation, kept []byte, refusal string) {
+	return t.admit(id, seq, owner, now, true)
+}
+
+func (t *Table) admit(id ID, seq uint64, owner string, now int64, inRound bool) (op Operation, kept []byte, refusal string) {
 	now += t.offset
 	if id.expired(now) {
 		return op, nil, fmt.Sprintf("%s session %s is older than %s: start a new session", CodeExpired, id, Lifetime)
@@ -183,17 +195,26 @@ func (t *Table) Admit(id ID, seq uint64, owner string, now int64) (op Operation,
 		refusal = t.refuseSession(id, now)
 	case last.Owner != "" && last.Owner != owner:
 		refusal = errForeign
+	case seq <= last.Seq && last.hasRound(seq):
+		kept, refusal = last.recall(seq)
 	case seq < last.Seq:
 		refusal = fmt.Sprintf("%s operation %d is older than the last of session %s, %d", CodeStaleSeq, seq, id, last.Seq)
 	case seq == last.Seq && last.Reply == nil:
-		refusal = fmt.Sprintf("%s operation %d of session %s was executed; its reply was not kept", CodeReplyNotKept, seq, id)
+		refusal = notKept(id, seq)
 	case seq == last.Seq:
 		kept, op.Kept = last.Reply, last.Effect
 	case int64(id.birth) <= t.closed:
 		refusal = fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeExpired, id)
 	}
-	_, replaced := last.counted()
-	return Operation{op.Kept, id, seq, owner, known, replaced}, kept, refusal
+	op = Operation{Kept: op.Kept, id: id, seq: seq, owner: owner, known: known, replaced: last.usage()}
+	if inRound {
+		op.join(&last)
+	}
+	return op, kept, refusal
+}
+
+func notKept(id ID, seq uint64) string {
+	return fmt.Sprintf("%s operation %d of session %s was executed; its reply was not kept", CodeReplyNotKept, seq, id)
 }
 
 // Record remembers an executed operation on the keys of a shard, with a copy of its reply unless that is nil.
@@ -203,7 +224,9 @@ func (t *Table) Record(op Operation, in shard.ID, effect Effect, reply []byte, n
 		t.makeRoom()
 	}
 	e := Session{ID: op.id, Seq: op.seq, Shard: in, Used: max(now+t.offset, int64(op.id.birth)), Owner: op.owner, Effect: effect}
-	if reply != nil {
+	if op.inRound {
+		e.extend(&op, reply)
+	} else if reply != nil {
 		e.Reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	t.remember(e)
@@ -222,19 +245,23 @@ func (t *Table) Merge(e Session, now int64) (grown, due int64) {
 
 // remember stores a session and replaces its previous state.
 func (t *Table) remember(e Session) {
-	if old, replaced := ordered.Of(t.all).ReplaceOrInsert(e); replaced {
-		t.uncountSession(&old)
+	old, replaced := ordered.Of(t.all).ReplaceOrInsert(e)
+	if replaced {
+		t.uncount(&old)
 	}
 	t.bytes += e.size()
 	if e.ID.isMark() {
 		t.mark, t.closed = e.ID, e.Used
 		return
 	}
-	ordered.Of(t.idle).ReplaceOrInsert(e.idle())
-	replyBytes, heldBytes := e.counted()
-	t.replyBytes += replyBytes
-	t.heldBytes[sizeClassOf(len(e.Reply))] += heldBytes
-	for t.replyBytes > MaxReplies {
+	if !replaced {
+		ordered.Of(t.idle).ReplaceOrInsert(e.idle())
+	} else if from, to := old.idle(), e.idle(); from != to { // the operations of a round have one time
+		ordered.Of(t.idle).Delete(from)
+		ordered.Of(t.idle).ReplaceOrInsert(to)
+	}
+	t.usage.add(e.usage(), 1)
+	for t.usage.droppable > MaxReplies {
 		t.dropReply()
 	}
 }
@@ -244,19 +271,16 @@ func (t *Table) forget(id ID) {
 		t.mark, t.closed = ID{}, 0
 	}
 	if old, known := ordered.Of(t.all).Delete(Session{ID: id}); known {
-		t.uncountSession(&old)
+		t.uncount(&old)
+		ordered.Of(t.idle).Delete(old.idle())
 	}
 }
 
-func (t *Table) uncountSession(old *Session) {
+func (t *Table) uncount(old *Session) {
 	t.bytes -= old.size()
-	if old.ID.isMark() {
-		return
+	if !old.ID.isMark() {
+		t.usage.add(old.usage(), -1)
 	}
-	ordered.Of(t.idle).Delete(old.idle())
-	replyBytes, heldBytes := old.counted()
-	t.replyBytes -= replyBytes
-	t.heldBytes[sizeClassOf(len(old.Reply))] -= heldBytes
 }
 
 // merge lets the later operation win. If both groups remember the same operation, a kept reply wins.
@@ -283,8 +307,8 @@ func (t *Table) merge(e Session, now int64) {
 
 // Verify checks the invariants. It reads all sessions.
 func (t *Table) Verify() error {
-	var bytes, replies int64
-	var heldReplies [sizeClasses]int64
+	var bytes int64
+	var replies usage
 	idle, valid := 0, true
 	ordered.Of(t.all).Ascend(func(e Session) bool {
 		bytes += e.size()
@@ -293,19 +317,19 @@ func (t *Table) Verify() error {
 			return valid
 		}
 		idle++
-		replyBytes, heldBytes := e.counted()
-		replies += replyBytes
-		heldReplies[sizeClassOf(len(e.Reply))] += heldBytes
+		replies.add(e.usage(), 1)
 		valid = ordered.Of(t.idle).Has(e.idle())
+		if valid && e.Effect.Kind == Round {
+			held, sound := e.measureRound()
+			valid = sound && held == e.held
+		}
 		return valid
 	})
 	switch {
 	case !valid || idle != ordered.Of(t.idle).Len():
-		return errors.New("the order of eviction or the mark disagrees with the sessions")
-	case bytes != t.bytes || replies != t.replyBytes || replies > MaxReplies:
-		return fmt.Errorf("sessions have %d bytes and %d in replies, counted as %d and %d", bytes, replies, t.bytes, t.replyBytes)
-	case heldReplies != t.heldBytes:
-		return fmt.Errorf("sessions hold %d bytes in replies, counted as %d", heldReplies, t.heldBytes)
+		return errors.New("the order of eviction, the mark or a round disagrees with the sessions")
+	case bytes != t.bytes || replies != t.usage || replies.droppable > MaxReplies:
+		return fmt.Errorf("sessions have %d bytes and %+v in replies, counted as %d and %+v", bytes, replies, t.bytes, t.usage)
 	}
 	return nil
 }

@@ -252,6 +252,9 @@ func (o *Outgoing) write(w *chunkWriter) bool {
 			if !o.moved.has(e.Shard) {
 				e.Reply = nil // a retry goes to the group of its keys
 			}
+			if e.Effect.Kind == session.Round {
+				e.Reply = nil // no proxy serves a sharded cluster, so its numbers only have to stay used up
+			}
 			if !w.session(&e) {
 				return false
 			}

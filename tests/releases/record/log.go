@@ -64,6 +64,7 @@ var chapters = []workload{
 	{"small-sets", recordSmallSets},
 	{"call-off", recordCallOff},
 	{"moving-cache", recordMovingCache},
+	{"rounds", recordRounds},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strconv"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -60,6 +61,28 @@ func recordFailedRevocations(r *recorder) {
 	r.next.MemoryLimit = 1
 	r.once(id, 2, "$100", "GET replaced")
 	r.once(id, 2, "-"+kv.CodeReplyNotKept, "GET replaced")
+}
+
+// recordRounds logs operations that share a session, with a gap, a revocation and an early receipt.
+func recordRounds(r *recorder) {
+	const first, next = relay.FirstShared, relay.FirstShared + relay.RoundSize
+	r.do("SET page", text(100))
+	r.stamp.Owner = kv.OwnedByProxy
+	id := r.newSession(0)
+	r.once(id, first, ":1", "INCR n")
+	r.once(id, first+2, "$100", "GETEX page")
+	r.once(id, first+4, ":0", "DISKV.REVOKE")
+	r.image()
+	r.once(id, first+3, "-"+kv.CodeStaleSeq, "INCR n")
+	r.once(id, first+2, "$", "DISKV.REVOKE")
+	r.once(id, first+1, ":0", "DISKV.REVOKE")
+	r.once(id, first, ":1", "INCR n")
+
+	r.once(id, next, ":2", "INCR n")
+	r.do("DISKV.REVOKE ACK " + id.String() + ":" + strconv.Itoa(next+1))
+	r.once(id, next+1, ":3", "INCR n")
+	r.image()
+	r.once(id, next, "-"+kv.CodeStaleSeq, "DISKV.REVOKE")
 }
 
 // recordHeldReplies fills the share of the replies that no proxy has acknowledged, until those of a dead proxy give way.
