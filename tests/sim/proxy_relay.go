@@ -36,6 +36,8 @@ type link struct {
 	quitting bool
 	arrival  time.Duration
 	db       uint8
+	// ownSessions means that it has had a pipeline with a session for each operation.
+	ownSessions bool
 
 	received int        // commands
 	inbox    []*relayed // those for later batches
@@ -260,7 +262,7 @@ func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
 	switch name := string(args[0]); {
 	case name == relay.Begin:
 		l.s.relays[string(args[1])] = l
-		c.own = identityOf(l.at, r)
+		c.own = l.s.identityOf(l.at, r)
 	case name == "DISKV.SESSION":
 		c.own = []byte(replyNoLeader)
 		if leader := l.s.w.leader(); leader != nil {
@@ -335,6 +337,9 @@ func (c *relayed) Finish(r replica.Reply) {
 	case l.severed:
 		w.mark("proxy: late round finds its numbers used")
 	}
+	if r.Outcome == replica.Done && c.prefix.Seq != 0 {
+		c.markScheme()
+	}
 	if code := relay.Code(r.Data); code == kv.CodeSessionExpired || code == kv.CodeSessionInvalid {
 		l.s.excuses++
 	}
@@ -342,6 +347,28 @@ func (c *relayed) Finish(r replica.Reply) {
 		l.s.reclaimed = true
 	}
 	l.finishBatch()
+}
+
+// markScheme counts the outcomes of operations that share a session, and of those in a pipeline that do not.
+func (c *relayed) markScheme() {
+	w, reply := c.link.s.w, c.result.Data
+	revokes, shared := string(c.Command.Args[0]) == relay.Revoke, relay.IsShared(c.prefix.Seq)
+	if !shared {
+		c.link.ownSessions = c.link.ownSessions || !revokes && !c.prefix.Fresh && !c.Blocks() && !relay.IsPlainPop(c.Command.Args[0])
+		if revokes && len(c.link.batch) > 1 && reply[0] == byte(resp.KindBulk) {
+			w.mark("proxy: reply of a pipeline fetched from its own session")
+		}
+		return
+	}
+	if c.link.ownSessions {
+		w.mark("proxy: link begins to share sessions")
+	}
+	switch {
+	case revokes && reply[0] == byte(resp.KindBulk):
+		w.mark("proxy: reply fetched from a shared session")
+	case string(reply) == relay.Revoked && c.link.severed:
+		w.mark("proxy: late round finds its shared session revoked")
+	}
 }
 
 // markRecord counts the ways on which a record reaches the proxy.

@@ -4,7 +4,9 @@ package upgrade
 
 import (
 	"strconv"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -58,5 +60,56 @@ func outlastMember(t *testing.T, proxy, members process.Programs) {
 		message, err := subscriber.Receive()
 		require.NoError(t, err)
 		require.Equal(t, number, string(message.Elems[2].Str))
+	}
+}
+
+// Pipelines run exactly once while their members are upgraded, the level rises, and their member dies. The present proxy begins to
+// share sessions meanwhile.
+func TestPipelinesOutlastAnUpgradeBehindAProxy(t *testing.T) {
+	eachReleaseWith(t, release.Revocations, func(t *testing.T, b builds) {
+		t.Helper()
+		t.Run("old proxy", func(t *testing.T) { upgradeBehind(t, b.old, b) })
+		t.Run("present proxy", func(t *testing.T) { upgradeBehind(t, b.present, b) })
+	})
+}
+
+func upgradeBehind(t *testing.T, proxy process.Programs, b builds) {
+	t.Helper()
+	g := startGroup(t, b, process.Options{})
+	sidecar, err := g.StartSidecarOf(process.Patiently(t), proxy.Server())
+	require.NoError(t, err)
+	t.Cleanup(sidecar.Kill)
+	c, err := process.DialAs(sidecar.Addr, appUser, appPassword)
+	require.NoError(t, err)
+	c.Timeout = process.Patience
+	t.Cleanup(c.Close)
+
+	const steps = 50
+	count := 0
+	during := func(event func()) {
+		require.NoError(t, c.SendRaw(strings.Repeat("INCR {app}piped\r\nGET {app}piped\r\n", steps), 2*steps))
+		event()
+		for i := range 2 * steps {
+			v, err := c.Receive()
+			require.NoError(t, err)
+			require.Equal(t, strconv.Itoa(count+1+i/2), text(v))
+		}
+		count += steps
+	}
+	for _, m := range g.followersFirst() {
+		during(func() { g.replace(m, b.present) })
+	}
+	require.NoError(t, g.AwaitField(t.Context(), "feature_level_next", release.Current.String()))
+	during(func() { g.control(b.present, "upgrade finish") })
+	for end := time.Now().Add(time.Second); time.Now().Before(end); { // the proxy learns of the level in a probe
+		during(func() {})
+	}
+	for _, plain := range g.clients {
+		plain.stop()
+	}
+	for _, m := range g.Members {
+		during(m.Kill)
+		require.NoError(t, m.Start())
+		require.NoError(t, g.Ready(t.Context()))
 	}
 }

@@ -57,7 +57,7 @@ func (c *Conn) offerJob(cmd *command, reply []byte) {
 	if !mayHaveLeft || cmd.session == nil || !cmd.hasJob(reply) {
 		return
 	}
-	c.offer = &command{session: cmd.session, wait: cmd.wait, replyBytes: cmd.replyBytes}
+	c.offer = &command{session: cmd.session, seq: cmd.seq, wait: cmd.wait, replyBytes: cmd.replyBytes}
 	cmd.session = nil
 }
 

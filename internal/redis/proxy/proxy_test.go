@@ -23,7 +23,7 @@ type catalog struct{}
 
 func (catalog) Traits(args [][]byte) relay.Traits {
 	name := string(args[0])
-	return relay.Traits{Write: name == "INCR" || name == "BLPOP" || name == "EVAL", Script: name == "EVAL",
+	return relay.Traits{Write: name == "INCR" || name == "LPOP" || name == "BLPOP" || name == "EVAL", Script: name == "EVAL",
 		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
 }
 
@@ -47,6 +47,7 @@ type script struct {
 	sessions []string
 	disks    map[string]string
 	unheard  map[string]string // by each member
+	level    string            // in the answers to probes; empty: 0.6
 }
 
 func newScript(tb testing.TB) *script {
@@ -76,6 +77,9 @@ func (s *script) pass(d time.Duration) {
 				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disks[address])})
 				for _, word := range []string{"member", address, "unheard", s.unheard[address]} {
 					v.Elems = append(v.Elems, resp.Value{Str: []byte(word)})
+				}
+				if s.level != "" {
+					v.Elems[3].Str = []byte(s.level)
 				}
 				s.Members().Answered(address, v)
 			}

@@ -23,6 +23,8 @@ const (
 	smallReply = 16
 	// largeReply is the size above which a reply is acknowledged at once.
 	largeReply = 4 << 10
+	// shortRound is the number of operations up to which a shared session with small replies is not worth a receipt.
+	shortRound = 16
 	// receiptDelay is the time until the last acknowledgement, and between two tries of any receipt.
 	receiptDelay = time.Second
 	// renewInterval is the time between two renewals, and the age of an operation that needs one.
@@ -38,7 +40,18 @@ type receipt struct {
 	lastAt  time.Duration // it ends with the answer to a message from that time on
 }
 
-// acknowledge notes that the proxy has no use for the reply to the last operation of a session.
+// endOperation ends an operation whose reply of some size the proxy needs no more. A receipt covers all operations of a shared
+// session, so it waits for the last one.
+func (s *shared) endOperation(of *session, size int) {
+	of.replyBytes = max(of.replyBytes, size)
+	isLong := of.shared && of.seq%relay.RoundSize >= shortRound
+	s.sessions.end(of)
+	if of.underWay == 0 && (of.replyBytes > smallReply || isLong) {
+		s.acknowledge(of, of.replyBytes)
+	}
+}
+
+// acknowledge notes that the proxy has no use for the reply to the last operation of a session, or for those of its last round.
 func (s *shared) acknowledge(of *session, size int) {
 	r := of.receipt
 	if r == nil {
@@ -70,10 +83,12 @@ func (s *shared) renewReplies() {
 	}
 	s.renewAt = s.now + renewInterval
 	s.receipts = slices.DeleteFunc(s.receipts, func(r *receipt) bool { return r.option == relay.Renew })
+	var renewed *session // one renewal covers a round
 	for _, c := range s.conns {
 		for _, cmd := range c.queue {
 			waits := cmd.wait != nil && c.link.phase == serving && len(c.link.partial) == 0
-			if of := cmd.session; of != nil && !waits && s.now-cmd.numberedAt >= renewInterval {
+			if of := cmd.session; of != nil && of != renewed && !waits && s.now-cmd.numberedAt >= renewInterval {
+				renewed = of
 				s.receipts = append(s.receipts, &receipt{option: relay.Renew, session: of, seq: of.seq, sendAt: s.now, lastAt: s.now})
 			}
 		}

@@ -5,10 +5,13 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"time"
+
+	"diskv/internal/redis/relay"
 )
 
-// The group keeps one reply for each session, and only for the session's user. So each operation under way has a session of its
-// own. They belong to the proxy and a user, not to a connection, so short and idle connections cost the group nothing.
+// The group keeps the reply to the last operation of each session, and only for the session's user. From level 0.7 it keeps those of a
+// whole round, whose operations then share a session. Otherwise each has its own. Sessions belong to the proxy and a user, not to a
+// connection, so short and idle connections cost the group nothing.
 
 const (
 	// maxSessions bounds the operations under way, apart from blocking pops. It also bounds the replies that the group keeps.
@@ -18,14 +21,23 @@ const (
 	maxSessionAge = 20 * time.Minute
 )
 
-// session has one operation under way, or none.
+// purpose tells which operations a session takes.
+type purpose struct {
+	user   string
+	shared bool // those of a round, instead of one at a time
+}
+
+// session has one operation under way, those of one round, or none.
 type session struct {
-	id      []byte
-	seq     uint64 // of its last operation
-	user    string
-	born    time.Duration // at or before its birth
-	waits   bool          // it is taken for a blocking pop
-	receipt *receipt      // its acknowledgement, while one is due
+	purpose
+	id         []byte
+	seq        uint64        // of its last operation
+	underWay   int           // its operations that have not ended
+	replyBytes int           // of the largest reply to those that have, which the group may hold
+	lost       bool          // one of them has ended with an open outcome
+	born       time.Duration // at or before its birth
+	waits      bool          // it is taken for a blocking pop
+	receipt    *receipt      // its acknowledgement, while one is due
 }
 
 // sessions is the pool of a proxy.
@@ -37,11 +49,11 @@ type sessions struct {
 	born    time.Duration // of the seed
 	derived uint64
 
-	idle    map[string][]*session // by user; the last one is taken first
-	used    int
-	waiting int     // in use by blocking pops
-	starved []*Conn // wait for a session, the first one first
-	served  *Conn   // has just left that line; nil: none
+	idle    map[purpose][]*session // the last one is taken first
+	used    int                    // operations under way
+	waiting int                    // further ones, of blocking pops
+	starved []*Conn                // wait for a session, the first one first
+	served  *Conn                  // has just left that line; nil: none
 }
 
 // needsSeed reports whether the pool can begin no session.
@@ -79,27 +91,38 @@ func (p *sessions) forget() {
 
 func (p *sessions) free() int { return maxSessions - p.used }
 
-// take returns a session with a new number. The pool must have a seed.
-func (p *sessions) take(user string, waits bool) (s *session) {
-	if idle := p.idle[user]; len(idle) > 0 {
+// take returns a session without an operation. The pool must have a seed.
+func (p *sessions) take(use purpose, waits bool) (s *session) {
+	if idle := p.idle[use]; len(idle) > 0 {
 		s = idle[len(idle)-1]
-		p.idle[user] = idle[:len(idle)-1]
+		p.idle[use] = idle[:len(idle)-1]
 	} else {
-		s = &session{id: p.nextID(), user: user, born: p.born}
+		s = &session{purpose: use, id: p.nextID(), born: p.born}
 	}
-	s.seq++
 	s.waits = waits
-	if waits {
+	s.replyBytes = 0
+	return s
+}
+
+// begin returns the number of a further operation of a session.
+func (p *sessions) begin(s *session) (seq uint64) {
+	if s.shared && s.underWay == 0 {
+		s.seq = relay.NextRound(s.seq)
+	} else {
+		s.seq++
+	}
+	s.underWay++
+	if s.waits {
 		p.waiting++
 	} else {
 		p.used++
 	}
-	return s
+	return s.seq
 }
 
 // exempt lets a session in use count like that of a blocking pop, so that it may stay for long without starving other connections.
 func (p *sessions) exempt(s *session) {
-	p.drop(s)
+	p.uncount(s)
 	s.waits = true
 	p.waiting++
 }
@@ -114,20 +137,20 @@ func (p *sessions) nextID() []byte {
 	return hex.AppendEncode(nil, id[:])
 }
 
-// put returns a session whose operation has a reply, or has been settled.
-func (p *sessions) put(s *session) {
-	p.drop(s)
-	if !p.seeded || s.born != p.born {
+// end ends an operation. The session returns to the pool with its last one, unless it is lost.
+func (p *sessions) end(s *session) {
+	p.uncount(s)
+	s.underWay--
+	if s.underWay > 0 || s.lost || !p.seeded || s.born != p.born {
 		return
 	}
 	if p.idle == nil {
-		p.idle = make(map[string][]*session)
+		p.idle = make(map[purpose][]*session)
 	}
-	p.idle[s.user] = append(p.idle[s.user], s)
+	p.idle[s.purpose] = append(p.idle[s.purpose], s)
 }
 
-// drop ends the use of a session for good.
-func (p *sessions) drop(s *session) {
+func (p *sessions) uncount(s *session) {
 	if s.waits {
 		p.waiting--
 	} else {

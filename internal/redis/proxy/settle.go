@@ -32,7 +32,7 @@ func (c *Conn) sendRevocations() (replies int) {
 		if c.closing && cmd.wait != nil {
 			args = append(args, []byte(relay.Refund))
 		}
-		prefix := relay.Prefix{Session: cmd.session.id, Seq: cmd.session.seq}
+		prefix := relay.Prefix{Session: cmd.session.id, Seq: cmd.seq}
 		c.link.requests = prefix.Append(c.link.requests, args)
 		replies++
 	}
@@ -49,6 +49,8 @@ func (c *Conn) takeRevocation(reply []byte) {
 	switch kept := stringOf(reply); {
 	case relay.Code(reply) == verdict.ReplyNotKept:
 		cmd.outcome, cmd.kept = executed, errNotKept
+	case relay.Code(reply) == verdict.StaleSeq && c.closing && cmd.session.shared: // behind the receipt of [Proxy.Abort]
+		cmd.outcome = revoked
 	case relay.Code(reply) == verdict.Misconf: // a full disk
 		c.breakLink(errorText(reply))
 	case isError(reply):
@@ -86,6 +88,9 @@ func (c *Conn) settle() {
 		case cmd.outcome == revoked:
 			c.noteRead(cmd, errOvertaken)
 		}
+	}
+	if c.trouble.lacksSpace { // a shared session gets its receipt only now
+		c.hurryReceipts()
 	}
 	if c.closing {
 		c.queue = nil
@@ -222,12 +227,13 @@ func (c *Conn) abandon() {
 	c.queue = nil
 }
 
-// forget ends the session of an operation with an open outcome.
+// forget ends an operation with an open outcome, and the use of its session.
 func (c *Conn) forget(cmd *command) {
 	if cmd.wait == nil {
 		c.acknowledge(cmd.session, 0)
 	} else {
 		c.refund(cmd)
 	}
-	c.sessions.drop(cmd.session)
+	cmd.session.lost = true
+	c.sessions.end(cmd.session)
 }
