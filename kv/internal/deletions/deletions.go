@@ -3,7 +3,7 @@
 // A mistake leaves fewer keys of some kind. Locks, caches and sessions do not, because new keys like them take their place. So the
 // deletions of a program in quick succession form a run, and only new keys of the same family, such as order:*, make up for
 // them. A run is a mass deletion when its remaining loss is large. A flush always is one, and an unusual trim may be.
-// The repeated deletion of one large key is none; see habits.go.
+// The repeated deletion of one large key is none; see habits.go. Nor is the cleanup of finished jobs; see records.go.
 //
 // A queue that works off its backlog also shrinks a family. But its workers take a job from a list, set, sorted set or
 // stream for the keys that they delete. So each taken element earns its program a credit, which pays for a later deletion.
@@ -186,6 +186,10 @@ func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
 	if e.Flushed > 0 {
 		w.recordFlush(write, e)
 		return Mass
+	}
+	if e.forgetsJobs() {
+		w.count(e, true)
+		return Routine
 	}
 	p, largeTrim := w.programOf(write), w.trims.record(write.Position, e, after)
 	if e.deleted() > 0 {

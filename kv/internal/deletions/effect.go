@@ -20,6 +20,10 @@ type Effect struct {
 	names     []byte // holds those of families
 	trim      trim   // the largest one
 	largeKeys uint64 // a hash of the names of the large keys that have gone; 0: none
+	// leastName is the least hash of the names of all keys that have gone. Writes with mostly the same keys are likely to share it.
+	leastName uint64
+
+	losesFinished, losesLive bool // jobs; see records.go
 }
 
 // Reset empties the effect, and keeps its memory.
@@ -85,6 +89,13 @@ func (e *Effect) CountTrim(key []byte, before, lost int64) {
 
 // CountLargeKey records that a large key has gone.
 func (e *Effect) CountLargeKey(db int, key []byte) { e.largeKeys += hash(hashSeed+uint64(db), key) }
+
+// CountGoneKey records that a key has gone.
+func (e *Effect) CountGoneKey(db int, key []byte) {
+	if name := hash(hashSeed+uint64(db), key); e.leastName == 0 || name < e.leastName {
+		e.leastName = name
+	}
+}
 
 // deleted returns the number of the keys that a write has deleted. New keys of other families make up for none, except after
 // a rename.

@@ -7,6 +7,7 @@ import (
 
 // A program may empty its buffer every minute, and each time that looks like the deletion of a queue. Only the repetition tells
 // them apart. So the first two deletions of a large key are announced, and a third one of a similar size withdraws them.
+// So it is with one write that deletes the same many keys again, as the invalidation of a cache does.
 // The member keeps its files all the same, because a wrong job may repeat itself too.
 
 const (
@@ -28,15 +29,21 @@ func (h *habit) isContinuedBy(bytes int64) bool {
 	return bytes <= usualGrowth*h.bytes && (h.isRoutine() || h.bytes <= usualGrowth*bytes)
 }
 
-// habits has the habits of a program, by [Effect.largeKeys].
+// habits has the habits of a program, by [Effect.largeKeys] or [Effect.leastName].
 type habits map[uint64]habit
 
-// record adds a write that has deleted large keys, and returns whether it is routine.
+// record adds a write that has deleted large keys or many, and returns whether it is routine.
 func (hs *habits) record(at Position, e *Effect) (routine bool) {
-	if e.largeKeys == 0 || e.deleted() >= fewKeys || !e.deletesBytes(fewBytes) {
+	keys := e.largeKeys
+	if e.deleted() >= fewKeys {
+		keys = e.leastName
+	} else if !e.deletesBytes(fewBytes) {
 		return false
 	}
-	h, known := (*hs)[e.largeKeys]
+	if keys == 0 {
+		return false
+	}
+	h, known := (*hs)[keys]
 	if *hs == nil || !known && len(*hs) >= maxHabits {
 		*hs = habits{}
 	}
@@ -47,7 +54,7 @@ func (hs *habits) record(at Position, e *Effect) (routine bool) {
 	if !h.isRoutine() {
 		h.writes = append(h.writes, at)
 	}
-	(*hs)[e.largeKeys] = h
+	(*hs)[keys] = h
 	return h.isRoutine()
 }
 
@@ -61,7 +68,7 @@ func (hs habits) explain(d *Deletion) bool {
 		begins = begins || slices.Contains(h.writes, d.First)
 		ends = ends || slices.Contains(h.writes, d.Last.Position)
 	}
-	return begins && ends && d.Keys < fewKeys
+	return begins && ends && (d.Keys < fewKeys || d.First == d.Last.Position)
 }
 
 // forget drops the habits that have a write of a mass deletion. What an operator has undone was no routine.

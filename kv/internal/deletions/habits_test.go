@@ -62,3 +62,17 @@ func TestUndoneDeletionsAreNoHabit(t *testing.T) {
 		g.now += time.Minute
 	}
 }
+
+func TestOnlyBatchesOfTheSameKeysAreAHabit(t *testing.T) {
+	for want, names := range [][]string{{"cache:1", "cache:1", "cache:1"}, {"cache:1", "cache:2", "cache:3"}} {
+		g := withKeys(1000)
+		for _, name := range names {
+			g.app(name, Effect{Keys: -300})
+			e := Effect{Keys: 300}
+			e.CountGoneKey(0, []byte(name))
+			g.app(name, e)
+			g.now += time.Minute
+		}
+		require.Len(t, g.Found(), 3*want, names)
+	}
+}
