@@ -4,6 +4,7 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -22,10 +23,11 @@ import (
 //
 //	app> SET k v            a write of the application; ops> makes mistakes, and new> is a further client
 //	app> DEL a; DEL b       a transaction, or with "script" before it a script
-//	app> 1..9 SET k# v      a loop, in which # is the number
+//	app> 1..9 SET k# v      a loop, in which # is the number, and | separates writes
 //	? GET k                 a read; TTL has minutes
-//	$ begin                 the selection of each undo begins here
+//	$ begin                 the selection of each undo begins here, 10 s later
 //	$ undo --merge          also: sleep 2s, announced for the undos that status prints, and follow for the last printed command
+//	$ findings --merge      the kinds of the findings in the JSON of an undo
 //	$ offer --yes           the first command that the last plan has printed
 
 // teller plays a story.
@@ -59,7 +61,9 @@ func (s *teller) write(c plainConn, text string) {
 		first, _ := strconv.Atoi(loop[1])
 		last, _ := strconv.Atoi(loop[2])
 		for n := first; n <= last; n++ {
-			s.write(c, strings.ReplaceAll(loop[3], "#", fmt.Sprint(n)))
+			for write := range strings.SplitSeq(loop[3], " | ") {
+				s.write(c, strings.ReplaceAll(write, "#", fmt.Sprint(n)))
+			}
 		}
 		return
 	}
@@ -100,6 +104,7 @@ func (s *teller) run(words []string) string {
 	var got outcome
 	switch words[0] {
 	case "begin":
+		time.Sleep(10 * time.Second) // so no series of removals reaches into the selection
 		s.since = s.during(func() {})[1]
 		return ""
 	case "sleep":
@@ -111,6 +116,14 @@ func (s *teller) run(words []string) string {
 		time.Sleep(2 * time.Second) // INFO follows the store
 		commands := printedCommand.FindAllString(at(s.t, s.Addrs[0])("status").stdout, -1)
 		return s.show(cmp.Or(strings.Join(commands, "\n"), "nothing")) + "\n"
+	case "findings":
+		var out undone
+		require.NoError(s.t, json.Unmarshal([]byte(s.undo([]string{"--since", s.since, "--json"}, words[1:]...).stdout), &out))
+		var kinds []string
+		for _, f := range out.Findings {
+			kinds = append(kinds, f.Kind)
+		}
+		return fmt.Sprintln(kinds)
 	case "follow":
 		got = ctl(s.t, append(announcedWords(s.printed[len(s.printed)-1])[1:], words[1:]...)...)
 	case "offer":

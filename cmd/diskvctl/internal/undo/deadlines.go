@@ -15,29 +15,35 @@ import (
 // stays with a conflict does so later. The plan tells of both.
 
 // observeDeadline records what a later write of a client has done to the deadline of a key.
-func (e *entry) observeDeadline(v *visit, c *history.Change) error {
+func (e *entry) observeDeadline(v *visit, c *history.Change) {
 	if !c.After.Exists() {
 		e.persisted = false
 		e.redated = false
-		return nil
+		return
 	}
 	if c.After.Deadline() == c.Before.Deadline() {
-		return nil
+		return
 	}
 	if at := v.Time.UnixMilli(); !e.renewed() || at < e.renewedAt {
 		e.renewedAt = at
 	}
-	keepsValue := c.Before.Exists() && c.After.Type() == c.Before.Type()
-	if keepsValue && c.After.Type() == kv.TypeString {
-		d, err := history.Compare(*c)
-		if err != nil {
-			return err
-		}
-		keepsValue = bytes.Equal(d.Before.String, d.After.String) // a SET also changes the deadline
-	}
+	keepsValue := c.Before.Exists() && c.After.Type() == c.Before.Type() && !changesString(c)
 	e.persisted = keepsValue && c.After.Deadline() == 0
 	e.redated = keepsValue && c.After.Deadline() != 0
-	return nil
+}
+
+// changesString reports whether a change of a key that keeps its type has given it another string. One that cannot be read counts as such.
+func changesString(c *history.Change) bool {
+	if c.After.Type() != kv.TypeString {
+		return false
+	}
+	d, err := history.Compare(*c)
+	return err != nil || !bytes.Equal(d.Before.String, d.After.String)
+}
+
+// replacesValue reports whether a change has put a new value in the place of an existing one.
+func replacesValue(c *history.Change) bool {
+	return c.After.Type() != c.Before.Type() || c.Discarded || changesString(c)
 }
 
 // renewed reports whether a later write has changed the deadline of the key.

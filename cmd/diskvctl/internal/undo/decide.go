@@ -20,21 +20,17 @@ func (u *Undo) decide(entries []*entry) ([]*entry, error) {
 			return nil, e.unreadable(err)
 		}
 	}
-	g, err := u.require(entries)
+	g, err := u.graphOf(entries)
 	if err != nil {
 		return nil, err
 	}
-	if err := u.spread(g, entries); err != nil {
+	correctAdvice, err := u.tryRemedies(entries, g)
+	if err != nil {
 		return nil, err
 	}
 	held := g.holdBack(entries)
-	for run := range runs(entries) {
-		u.limitAdvice(run)
-	}
-	for _, s := range u.plan.sweeps {
-		u.limitAdvice(s)
-	}
 	for _, e := range entries {
+		correctAdvice(e)
 		if !u.Partial && g.unitStays(e.unit) {
 			e.spare()
 		}
@@ -58,18 +54,22 @@ func (u *Undo) decide(entries []*entry) ([]*entry, error) {
 	return pending, nil
 }
 
-// spread lets package needs decide. To compare values is costly, so a unit gets those requirements only when a conflict has reached it.
-func (u *Undo) spread(g *graph, entries []*entry) error {
+// graphOf states the requirements, and lets package needs decide. To compare values is costly, so a unit gets those requirements only when a conflict has reached it.
+func (u *Undo) graphOf(entries []*entry) (*graph, error) {
+	g, err := u.require(entries)
+	if err != nil {
+		return nil, err
+	}
 	for {
 		g.plan = needs.Decide(g.states, g.requirements, u.waivers())
 		known := len(g.requirements)
 		for run := range runs(entries) {
 			if err := g.requireCopies(run, &u.plan.derivations); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		if len(g.requirements) == known {
-			return nil
+			return g, nil
 		}
 	}
 }
@@ -101,7 +101,6 @@ func (u *Undo) report(e *entry) {
 	switch e.outcome {
 	case conflicts:
 		u.adviseOnQueue(e)
-		u.offers.count(e)
 		u.leavesLoss = u.leavesLoss || e.solvable || e.isStillAbsent()
 		u.tally.find(e.conflict().on(e, Conflict))
 		return

@@ -30,7 +30,6 @@ type entry struct {
 	copies       bool // key is a new name, which must not exist
 	derived      bool // it may have a value that another key of its unit has lost; see derived.go
 	cut          bool // one of its writes has done more than remove, and has keys outside the selection
-	swept        bool // it is part of a sweep
 	divides      bool // since its undo, a selected write has changed it together with keys that are still to return
 
 	observations

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"fmt"
+	"strings"
 	"sync"
 )
 
@@ -35,6 +36,7 @@ const (
 	TrimmedLater Risk = "trimmed_later" // elements that writes outside the selection have trimmed
 	Routine      Risk = "routine"       // selected writes that may be work
 	Skipped      Risk = "skipped"       // skipped writes that may be a mistake
+	Released     Risk = "released"      // keys that return although clients may have removed them since
 )
 
 // Finding is something that does not simply return to its former state.
@@ -80,6 +82,15 @@ func (r remark) and(next remark) remark {
 		return remark{r.format + next.format, r.text + next.text}
 	}
 	return remark{r.format + "; " + next.format, r.text + "; " + next.text}
+}
+
+// withoutLastClause returns the remark without what follows its last semicolon.
+func (r remark) withoutLastClause() remark {
+	i, j := strings.LastIndex(r.format, "; "), strings.LastIndex(r.text, "; ")
+	if i < 0 {
+		return say(adviceInto)
+	}
+	return remark{r.format[:i], r.text[:j]}
 }
 
 // on returns the remark as a finding on a key.
@@ -176,5 +187,7 @@ func (t *tally) find(f Finding) {
 		t.report.Unplanned++
 	case Overwritten, Split, NeverUndone, Note:
 	}
-	t.found(f)
+	if t.found != nil {
+		t.found(f)
+	}
 }

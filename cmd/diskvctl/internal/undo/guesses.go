@@ -23,7 +23,7 @@ type shapeCount struct {
 	first    *Write
 	families []string // of their first keys; one more than a plan names
 	flushes  bool     // so they are no work, however often they recur
-	doubtful bool     // a skipped one may be a mistake
+	doubtful bool     // a skipped one may be a mistake, or a selected one is by a connection that does other work
 }
 
 // namedFamilies is the most families that a plan names for a shape.
@@ -52,6 +52,18 @@ func (all shapeCounts) add(v *visit) *shapeCount {
 		}
 	}
 	return count
+}
+
+// join adds other counts.
+func (all shapeCounts) join(other shapeCounts) {
+	for id, c := range other {
+		sum := *c
+		if known := all[id]; known != nil {
+			sum = *slices.MinFunc([]*shapeCount{known, c}, func(a, b *shapeCount) int { return a.first.origin.Compare(b.first.origin) })
+			sum.writes = known.writes + c.writes
+		}
+		all[id] = &sum
+	}
 }
 
 func removedFirst(a, b history.Change) int {
@@ -126,13 +138,16 @@ func shapeRisks(risk Risk, text, flag string, counts []*shapeCount) (risks []Fin
 }
 
 // routineWrites returns the selected writes that are routine. An operator who has named the author of one shape has left no doubt.
+// If a search finds several shapes, those of an application count too: it releases a lock only once, and logs each session out only once.
 func (u *Undo) routineWrites() []*shapeCount {
 	f := &u.plan.work
 	if len(u.pending) == 0 || len(f.selected) == 1 && namesWrites(u.plan.selection) {
 		return nil
 	}
+	searches := len(f.selected) > 1 && u.plan.selection.SeeksRemovals() && !namesWrites(u.plan.selection)
 	return slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool {
-		return !f.routines.has(c.id) || c.flushes || slices.Contains(f.include, c.id.String())
+		routine := f.routines.has(c.id) || searches && c.doubtful
+		return !routine || c.flushes || slices.Contains(f.include, c.id.String())
 	})
 }
 
@@ -205,12 +220,12 @@ func (u *Undo) offerWithoutRoutine() []Offer {
 
 // decidingFlags returns the flags of this plan that a further one repeats. It has no --force, which needs a new decision.
 func (o *Options) decidingFlags() (flags []string) {
-	for flag, given := range map[string]bool{"--merge": o.Merge, "--fields": o.Fields, "--partial": o.Partial, "--overwrite": o.Overwrite} {
+	names := []string{"--merge", "--fields", "--overwrite", "--partial"}
+	for i, given := range []bool{o.Merge, o.Fields, o.Overwrite, o.Partial} {
 		if given {
-			flags = append(flags, flag)
+			flags = append(flags, names[i])
 		}
 	}
-	slices.Sort(flags)
 	if o.Into != "" {
 		flags = append(flags, "--into", history.ShellWord(o.Into))
 	}

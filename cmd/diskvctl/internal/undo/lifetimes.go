@@ -11,6 +11,7 @@ import (
 // A wrong EXPIRE removes keys in the same minutes in which locks expire rightly. If they all returned without a deadline, no
 // lock would ever be free again. So the plan follows the deadlines from the start of its selection, and an expired key gets
 // the furthest one that it has had. If that has passed too, the key was meant to be gone, unless it once had none.
+// A value that replaces another one and has its own deadline begins a new life.
 
 // lifetime is what the log shows of the deadlines of a key. The zero value means that its past is unknown.
 type lifetime struct {
@@ -45,6 +46,8 @@ func (ls lifetimes) follow(v *visit, s *history.Selection) {
 			delete(ls, key)
 		case before == 0:
 			ls[key] = lifetime{furthest: after, bounded: !c.Before.Exists()}
+		case before != after && replacesValue(&c):
+			ls[key] = lifetime{furthest: after, bounded: true}
 		case before != after:
 			ls[key] = lifetime{furthest: max(known.furthest, before, after), bounded: known.bounded || !found}
 		}
@@ -89,7 +92,11 @@ func (u *Undo) noteLostDeadlines(e *entry) error {
 	}
 	keepsOwn := e.merges && deadlineOf(e.now) != 0
 	if e.deadline == 0 && deadlineOf(e.before) != 0 && !keepsOwn {
-		u.tally.find(e.risk(LostDeadline, 1, "it returns without a deadline, because its former one has passed, and stays until you delete it; --key and --prefix select fewer keys"))
+		f := e.risk(LostDeadline, 1, "it returns without a deadline, because its former one has passed, and stays until you delete it; --key and --prefix select fewer keys")
+		if e.copies {
+			f.Kind = Note // programs look for it among the findings
+		}
+		u.tally.find(f)
 	}
 	fields, err := fieldDeadlines(e.before)
 	passed := 0

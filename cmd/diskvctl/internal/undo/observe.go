@@ -29,9 +29,7 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		s.unfinished = v.leavesMergeUnfinished(e)
 	}
 	if s.foreign && !v.undoes(e.first.Slot) {
-		if err := e.observeDeadline(v, c); err != nil {
-			return err
-		}
+		e.observeDeadline(v, c)
 		e.cleared = e.cleared || c.Deleted
 		p.noteLate(e, v.described, p.preview.missesSlot(v.group, v.Slot))
 	}

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 )
 
 // An operator runs what a plan prints. So a plan offers a further command only if it has found a key that this would write.
+// For a flag that solves conflicts, it decides a second time, with that flag. The same trial corrects the advice in each conflict.
 
 // Offer is the command of a further plan, for keys that this one leaves alone.
 type Offer struct {
@@ -19,33 +21,163 @@ type Offer struct {
 	Command string `json:"command"`
 }
 
-// offers counts the conflicts that one more flag would solve.
-type offers struct{ merges, fields int }
+// remedy has the flags that may solve a conflict.
+type remedy struct{ merge, fields, partial bool }
 
-// count counts a conflict, unless other keys could still hold it back.
-func (o *offers) count(e *entry) {
-	if e.unit != nil || e.swept || e.cut || len(e.popped) > 0 {
-		return
+// trial is what an undo with a remedy would do.
+type trial struct {
+	remedy
+	writes    map[*entry]bool   // the conflicts that it writes, and whether that solves them
+	gain      int               // those keys, and the elements that it merges into them
+	obstacles map[*entry]remark // of the conflicts that it judges anew, and leaves
+}
+
+// try decides as an undo with a remedy would, and leaves the entries as they were. base is the graph of this plan.
+func (u *Undo) try(r remedy, entries []*entry, base *graph) (t trial, _ error) {
+	other := *u
+	other.Merge, other.Fields, other.Partial, other.Force = r.merge, r.fields, r.partial, false
+	t = trial{remedy: r, writes: map[*entry]bool{}, obstacles: map[*entry]remark{}}
+	former := map[*entry]entry{}
+	defer func() {
+		for e, saved := range former {
+			*e = saved
+		}
+	}()
+	for _, e := range entries {
+		if e.outcome != conflicts {
+			continue
+		}
+		former[e] = *e
+		if e.lost != nil {
+			e.lost = new(*e.lost)
+		}
+		if err := other.judge(e); err != nil {
+			return t, e.unreadable(err)
+		}
 	}
-	if e.offersFields {
-		o.fields++
-	} else if e.offersMerge {
-		o.merges++
+	g, err := other.graphOf(entries)
+	if err != nil {
+		return t, err
+	}
+	for run := range runs(entries) {
+		var written []*entry
+		for _, e := range run {
+			_, judged := former[e]
+			returns := e.outcome == writes && !g.leaves(e)
+			if returns && e.unit != nil {
+				written = append(written, e)
+			}
+			skipsWork := r.merge && !u.Merge && len(e.popped) > 0 // so its selection would differ
+			if e.outcome == conflicts {
+				t.obstacles[e] = e.why
+			} else if returns && (judged || base.leaves(e)) && !skipsWork {
+				t.add(e)
+			}
+		}
+		if !r.partial && len(written) > 0 && !u.writer.fitsTransaction(written) {
+			return trial{}, nil // that undo would refuse to begin
+		}
+	}
+	return t, nil
+}
+
+// add records a conflict that the trial writes.
+func (t *trial) add(e *entry) {
+	t.writes[e] = !e.keepsGains
+	t.gain++
+	if e.merges {
+		t.gain += len(e.lost.elements)
 	}
 }
 
-// limitAdvice corrects the advice for those of some keys whose merge another one would hold back.
-func (u *Undo) limitAdvice(keys []*entry) {
-	stays := func(e *entry) bool {
-		return e.outcome == conflicts && !e.offersMerge && !e.offersFields && e.heldBy == needs.Member
-	}
-	if u.Partial || !slices.ContainsFunc(keys, stays) {
-		return
-	}
-	for _, e := range keys {
-		if e.offersMerge && (e.unit != nil || isQueueType(e.lostType)) {
-			e.why = say("another key of its write stays, so only --merge --partial returns its lost elements")
+// leaves reports whether a key is a conflict, or is held back.
+func (g *graph) leaves(e *entry) bool {
+	n, found := g.keys[e]
+	return e.outcome == conflicts || found && g.plan.Cause(n) != nil
+}
+
+// bestTrial returns the trial that returns the most with the fewest flags.
+func (u *Undo) bestTrial(partial bool, entries []*entry, base *graph) (best trial, _ error) {
+	hasFields := slices.ContainsFunc(entries, func(e *entry) bool { return e.fields != nil })
+	tried := []remedy{{u.Merge, u.Fields, u.Partial}}
+	for _, more := range []remedy{{}, {merge: true}, {fields: hasFields}, {merge: true, fields: hasFields}} {
+		r := remedy{u.Merge || more.merge, u.Fields || more.fields, partial}
+		if slices.Contains(tried, r) {
+			continue
 		}
+		tried = append(tried, r)
+		t, err := u.try(r, entries, base)
+		if err != nil {
+			return best, err
+		}
+		if t.gain > best.gain {
+			best = t
+		}
+		best.obstacles = t.obstacles
+	}
+	return best, nil
+}
+
+// tryRemedies offers the flags that a trial has shown to work. It returns the function that corrects the advice in a conflict.
+func (u *Undo) tryRemedies(entries []*entry, base *graph) (correct func(*entry), err error) {
+	mayHelp := func(e *entry) bool { return base.leaves(e) && (e.outcome != conflicts || e.namesRemedy()) }
+	if u.plan.shown || u.Overwrite || u.Into != "" || !slices.ContainsFunc(entries, mayHelp) {
+		return func(*entry) {}, nil
+	}
+	u.writer.view = u.view
+	plain, err := u.bestTrial(u.Partial, entries, base)
+	if err != nil {
+		return nil, err
+	}
+	u.offer(plain)
+	widest, partial := plain, trial{}
+	if !u.Partial && slices.ContainsFunc(entries, func(e *entry) bool { return mayHelp(e) && (!plain.writes[e] || e.outcome != conflicts) }) {
+		widest, err = u.bestTrial(true, entries, base)
+		if err != nil {
+			return nil, err
+		}
+		partial, err = u.try(remedy{u.Merge, u.Fields, true}, entries, base)
+	}
+	if widest.gain > plain.gain {
+		u.offer(widest)
+	}
+	return func(e *entry) {
+		switch {
+		case e.outcome != conflicts || !e.namesRemedy() || len(e.popped) > 0:
+		case e.heldBy != needs.Member && partial.has(e):
+		case e.heldBy != needs.Member:
+			e.why = e.why.withoutLastClause()
+		case plain.has(e), widest.has(e) && strings.Contains(e.why.format, "--partial"):
+		case widest.has(e):
+			e.why = say("its writes cannot return whole, so only %s returns what it has lost", strings.Join(widest.flags(), " "))
+		default:
+			e.why = cmp.Or(widest.obstacles[e], say(adviceInto))
+		}
+	}, err
+}
+
+// namesRemedy reports whether the text of a conflict recommends a flag that a trial can verify.
+func (e *entry) namesRemedy() bool {
+	return slices.ContainsFunc([]string{"--merge returns", "--fields returns", "--partial"}, func(advice string) bool { return strings.Contains(e.why.format, advice) })
+}
+
+func (t *trial) has(e *entry) bool {
+	_, found := t.writes[e]
+	return found
+}
+
+func (r remedy) flags() []string {
+	return (&Options{Merge: r.merge, Fields: r.fields, Partial: r.partial}).decidingFlags()
+}
+
+// offer adds the command of a trial, if that writes a conflict.
+func (u *Undo) offer(t trial) {
+	purpose := "to solve " + cli.Count(len(t.writes), "conflict")
+	if t.partial && !u.Partial || slices.Contains(slices.Collect(maps.Values(t.writes)), false) {
+		purpose = "to undo " + cli.Count(len(t.writes), "conflict") + " at least in part"
+	}
+	if len(t.writes) > 0 {
+		u.offers = append(u.offers, Offer{purpose, u.command(u.Exact(), t.flags()...)})
 	}
 }
 
@@ -63,19 +195,7 @@ func (u *Undo) Offers(applies bool) (all []Offer) {
 		all = u.offerWithoutRoutine()
 	}
 	all = append(all, u.plan.offerSkipped(&u.Options)...)
-	var flags []string
-	if u.Merge || u.offers.merges > 0 {
-		flags = append(flags, "--merge")
-	}
-	if u.Fields || u.offers.fields > 0 {
-		flags = append(flags, "--fields")
-	}
-	if u.Partial {
-		flags = append(flags, "--partial")
-	}
-	if n := u.offers.merges + u.offers.fields; n > 0 {
-		all = append(all, Offer{"to solve " + cli.Count(n, "conflict"), u.command(u.Exact(), flags...)})
-	}
+	all = append(all, u.offers...)
 	if u.Merge && u.Force {
 		return all
 	}

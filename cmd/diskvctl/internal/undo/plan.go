@@ -51,6 +51,7 @@ type plan struct {
 	undos       undoFilter
 	work        workFilter
 	lifetimes   lifetimes
+	removals    removals
 	coverage    coverage
 	sweeps      []sweep
 	derivations derivations
@@ -74,6 +75,7 @@ func newPlan(o *Options) *plan {
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
+		removals: removals{authors: map[history.Client]*author{}, released: map[string]bool{}},
 		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
@@ -83,6 +85,8 @@ type visit struct {
 	*history.Write
 	group       shard.GroupID // 0: a plain one
 	selected    bool
+	skipped     bool             // as work
+	taken       bool             // the undo takes it back
 	mark        undomark.Mark    // for the present key
 	gains       bool             // a selected change does more than remove
 	earliest    history.Position // see earliestListed
@@ -156,7 +160,11 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mark.Kind == "" {
 		v.shape = shapeOf(v)
 	}
-	mayBeRoutine := selecting && len(p.selection.Slots) == 0 && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
+	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
+	if ordinary {
+		defer p.observeRemovals(v)
+	}
+	mayBeRoutine := ordinary && len(p.selection.Slots) == 0
 	if mayBeRoutine {
 		p.work.routines.observe(v)
 	}
@@ -187,7 +195,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
-	selected, touches := v.selected && p.selection.HasKind(w), false
+	selected, touches := v.selected && (p.selection.HasKind(w) || v.hasShape(p.work.include) && v.isLoss()), false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
 			continue
@@ -237,13 +245,16 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	}
 	p.err = cmp.Or(p.err, p.noteUnselected(v))
 	if !v.gains && len(changed) > 1 && isSweep(w) {
-		p.addSweep(changed)
+		p.sweeps = append(p.sweeps, changed)
 	}
+	v.taken = len(changed)+len(kept) > 0
 	if matters || len(changed) > 0 {
 		p.writes.add(v.described(), w.Session)
 	}
 	if mayBeRoutine && len(changed) > 0 {
-		p.work.selected.add(v)
+		count := p.work.selected.add(v)
+		a := p.authorOf(v)
+		count.doubtful = count.doubtful || a.works
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 func (u *Undo) noteRisks() error {
 	u.noteRoutine()
 	u.noteReturned()
+	u.noteReleases()
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)
 		u.noteEarlierValues(e)

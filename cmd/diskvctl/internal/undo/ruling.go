@@ -44,8 +44,6 @@ type ruling struct {
 	transient  bool // it was absent before too; see transient.go
 	blocks     bool // it is done, but not in a way that lets the other keys of its writes return
 	solvable   bool // a further undo, such as one with Merge, would solve its conflict
-
-	offersMerge, offersFields bool // that flag alone would solve it, as far as its own history tells
 }
 
 // leave makes the key a conflict.

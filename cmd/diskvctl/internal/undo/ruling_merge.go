@@ -30,7 +30,6 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 	err = u.judgeLosses(e, changedIn)
 	if e.outcome == conflicts {
 		e.why = advice.and(e.why)
-		e.offersFields = plain
 	} else if !advice.isEmpty() && !e.listed {
 		e.notes = append(e.notes, advice.on(e, Note))
 	}
@@ -81,7 +80,6 @@ func (u *Undo) adviseMerge(e *entry, changedIn *Write) error {
 		e.leaveForNow(say("--merge cannot return its lost elements yet").and(obstacle))
 	case trial.merges:
 		e.leaveForNow(say(adviceMerge))
-		e.offersMerge = true
 	case trial.solvable:
 		e.leaveForNow(trial.why)
 	case trial.lost.anew:

@@ -16,13 +16,6 @@ import (
 // sweep has the keys of one script or transaction that only removes.
 type sweep []*entry
 
-func (p *plan) addSweep(s sweep) {
-	p.sweeps = append(p.sweeps, s)
-	for _, e := range s {
-		e.swept = true
-	}
-}
-
 // isSweep reports whether a write that only removes is a script, or a transaction of several commands without a flush.
 func isSweep(w *history.Write) bool {
 	if _, commands, ok := kv.ReadTransaction(w.Args()); ok {

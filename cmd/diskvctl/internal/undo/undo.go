@@ -25,7 +25,7 @@
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
 //  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
 //  14. A search for losses selects no work of a worker. See work.go.
-//  15. The plan counts each write that it skips, and each selected one that is routine. See shapes.go and guesses.go.
+//  15. The plan counts each write that it skips, and each selected one that is routine. See shapes.go, guesses.go and removals.go.
 package undo
 
 import (
@@ -84,7 +84,7 @@ type Undo struct {
 	review    review
 	queues    jobQueues
 
-	offers offers
+	offers []Offer
 
 	leavesLoss bool // a conflict is absent, or a further undo would solve it
 }
@@ -172,6 +172,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 
 // noteSelection tells what the selection leaves out.
 func (u *Undo) noteSelection() error {
+	u.offers = u.noteLeftOut()
 	u.plan.noteKept()
 	if u.Partial || u.Into != "" {
 		u.plan.noteCut()

@@ -112,6 +112,7 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 		f.learn(v.handling, v.Position)
 	}
 	for range v.Selected(p.selection) {
+		v.skipped = true
 		count := f.skipped.add(v)
 		count.doubtful = count.doubtful || judgment == likelyWork
 		break
