@@ -27,6 +27,10 @@ func (s *Store) RefuseCircling(encoded []byte, now int64) (refusal string) {
 		if !s.isJudgedAsIdle(cmd, a) || mustPass(cmd, a) {
 			return
 		}
+		if s.isBarredSender(now, cmd, a) {
+			refusal = errSpent(lowdisk.Circles)
+			return
+		}
 		from := s.debtorOf(cmd, a)
 		if !s.lowDisk.allowance.BarsDebtor(from) {
 			return
@@ -43,6 +47,29 @@ func (s *Store) RefuseCircling(encoded []byte, now int64) (refusal string) {
 	return refusal
 }
 
+// isBarredSender reports whether some scripts would only publish, and have done that for too long without any progress of workers.
+func (s *Store) isBarredSender(now int64, cmd *Command, a *admission) bool {
+	scripts := s.scriptsOf(cmd, a)
+	if len(scripts) == 0 || !s.lowDisk.allowance.BarsDebtor(senderOf(scripts[0])) {
+		return false
+	}
+	whole := *a // the dry run shortens its transaction
+	if a.transaction != nil {
+		whole.transaction = new(*a.transaction)
+	}
+	cmd.LowDisk = true
+	s.lowDisk.outcome.Sends = false
+	s.trial.mutesMessages = true
+	run := s.runLeadingScripts(now, &whole)
+	s.trial.mutesMessages = false
+	return run.effect == dryUnchanged && s.lowDisk.outcome.Sends
+}
+
+// senderOf returns the source of the calls in which a script only publishes. It has no keys, because the job of any worker may do that.
+func senderOf(script lowdisk.Script) lowdisk.Debtor {
+	return lowdisk.Debtor{Name: script.Name + " publish", Unknown: script.Unknown}
+}
+
 // mustPass reports whether the refusal of a write would lose a job that a worker has taken, or would stop a member or a tool.
 func mustPass(cmd *Command, a *admission) bool {
 	return slices.ContainsFunc(partsOf(cmd, a), func(c admitted) bool { return isSecondStep(c.spec, c.args) || isOwn(c.spec) })
@@ -53,6 +80,7 @@ func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
 	journal := &s.space.Journal
 	if journal.Len() == 0 {
 		s.followIdle(cmd, a)
+		s.followSender(cmd, a)
 		return
 	}
 	isWaste := s.lowDisk.allowance.Follow(lowdisk.Write{
@@ -73,6 +101,16 @@ func (s *Store) followIdle(cmd *Command, a *admission) {
 	}
 	if isPaid := s.lowDisk.allowance.TakeForeseen(cmd.Size()); !isPaid {
 		s.lowDisk.allowance.ChargeDebtor(s.debtorOf(cmd, a), cmd.Size())
+	}
+}
+
+// followSender counts a logged script that has changed nothing, if it has published.
+func (s *Store) followSender(cmd *Command, a *admission) {
+	if !s.lowDisk.outcome.Sends || !s.passesLowDisk(cmd, a) {
+		return
+	}
+	if scripts := s.scriptsOf(cmd, a); len(scripts) > 0 {
+		s.lowDisk.allowance.ChargeDebtor(senderOf(scripts[0]), cmd.Size())
 	}
 }
 

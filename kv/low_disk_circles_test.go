@@ -25,6 +25,7 @@ var circleScripts = map[string]string{
 	"rotate": "return redis.call('lpush', KEYS[1], redis.call('rpop', KEYS[1]))",
 	"count":  "redis.call('rpoplpush', KEYS[1], KEYS[1]) return redis.call('incr', 'turns')",
 	"extend": "return redis.call('pexpire', KEYS[1], ARGV[1])",
+	"send":   "redis.call('publish', 'news', ARGV[1]) if redis.call('exists', 'due') == 1 then redis.call('del', 'due') end",
 	"move":   "return redis.call('rpoplpush', KEYS[1], KEYS[2])",
 	"lock":   "redis.call('rpoplpush', KEYS[1], KEYS[2]) return redis.call('set', 'lock', 1, 'ex', 30)",
 	"retry":  "redis.call('del', 'lock') return redis.call('lpush', KEYS[1], redis.call('rpop', KEYS[2]))",
@@ -221,4 +222,21 @@ func TestTheGrowthOfAGroupWithSpaceIsNoWaste(t *testing.T) {
 	}
 	m.stamps.LowDisk = true
 	m.mustRun("EVAL move 2 ring_ ring_", 0)
+}
+
+func TestAScriptThatOnlyPublishesLivesOnTheProgressOfWorkers(t *testing.T) {
+	const send = "EVAL send 0 #^"
+	newLowMember(t).circle(send + "&GET turns")
+	m := newLowMember(t)
+	m.circle(send)
+	require.InDelta(t, allowance/2, m.logged, allowance/10)
+	m.stamps.LowDisk = false
+	m.log("SET", "due", "1")
+	m.stamps.LowDisk = true
+	require.Empty(t, m.run(send, 0), "it has something to delete")
+
+	m = newLowMember(t)
+	for job := range queuedJobs {
+		require.Empty(t, m.run("LPOP jobs_"+strings.Repeat(";"+send, 20), job))
+	}
 }

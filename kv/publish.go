@@ -70,7 +70,8 @@ func publish(c *command.Call) {
 		scope = ToShard
 	}
 	s, size := storeOf(c), len(channel)+len(payload)
-	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil {
+	s.lowDisk.outcome.Sends = s.lowDisk.outcome.Sends || c.InScript
+	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil && !s.trial.mutesMessages {
 		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {

@@ -26,6 +26,8 @@ type trial struct {
 	result    dryRun
 	refusals  earlyRefusals
 
+	mutesMessages bool // the run goes on behind a PUBLISH, which counts as no effect
+
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
 	bytes    int
@@ -140,6 +142,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	refusedEarly := t.refusals.take(refusal)
 	switch {
 	case refusal == errLowDisk || refusedEarly: // the log would have the same stamp, or the same limit
+		return true
+	case t.mutesMessages && a.spec.Flags&PubSub != 0 && a.write && refusal == "":
 		return true
 	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()

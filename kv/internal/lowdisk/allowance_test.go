@@ -149,3 +149,16 @@ func TestTheIdleCallsOfManyScriptsAreBounded(t *testing.T) {
 		require.InDelta(t, 2*Size, a.wasted, 1000)
 	}
 }
+
+func TestASpentReserveBarsNewScriptsOnlyIfTheyUseItToo(t *testing.T) {
+	var a Allowance
+	a.Measure(space.ForWrites, 0)
+	results := Outcome{Growth: 20 << 10, Works: true}
+	untilBarred(&a, callOf("finish", 2000), results)
+	require.Equal(t, None, a.Judge(newScript("drain", 3000), space))
+	calls := 0
+	for ; calls < 2000 && a.Judge(newScript(fmt.Sprint(calls), 3000), space) == None; calls++ {
+		a.ChargeCall(newScript(fmt.Sprint(calls), 3000), results)
+	}
+	require.Less(t, calls, 2000)
+}

@@ -36,6 +36,7 @@ type Outcome struct {
 	Works   bool  // it has taken an element from a queue, and has added something
 	Renews  bool  // it has renewed a lock, and has taken nothing
 	Idle    bool  // it has changed nothing, as the poll of an empty queue
+	Sends   bool  // it has published; if that is all, it has a debt in place of idleness
 	Refused bool  // for the disk, as a whole or in a part that the script has ignored
 }
 
@@ -73,24 +74,28 @@ func (a *Allowance) ChargeCall(c *Call, o Outcome) {
 	case excess > 0:
 		a.chargeScripts(c, Large, excess)
 	}
-	if o.Idle && !a.BarsIdle(c) { // a call that only publishes passes all the same, and must not use up the allowance
+	if o.Idle && !o.Sends && !a.BarsIdle(c) { // another member may let idle calls pass, and they must not use up the allowance
 		a.chargeScripts(c, Idle, int64(c.Bytes)-excess)
 	}
 }
 
 // chargeScripts charges each script of a call. Some programs make a new script for each call, so the first calls share a source too.
 func (a *Allowance) chargeScripts(c *Call, effect Effect, wasted int64) {
-	shares := effect.isReserved()
+	isFirst := false
 	for _, s := range c.Scripts {
 		from := Source{s.Name, effect}
 		_, seen := a.sources[from]
-		shares = shares || !seen
+		isFirst = isFirst || !seen
 		if seen || len(a.sources) < maxSources {
 			a.add(from, wasted, c.arguments())
 		}
 	}
-	if shares {
-		a.add(Source{Effect: effect}, wasted, 0)
+	shared := Source{Effect: effect}
+	if isFirst && effect.isReserved() && a.IsSpent(shared, Space{ForWrites: a.free}) { // a spent reserve bars no new script, which may delete
+		a.Charge(Source{Effect: Grows}, wasted)
+	}
+	if isFirst || effect.isReserved() {
+		a.add(shared, wasted, 0)
 	}
 	if !effect.isReserved() {
 		a.wasted += wasted
@@ -122,7 +127,7 @@ func (a *Allowance) bars(c *Call, effect Effect, free Space) bool {
 		case !seen:
 			isNew := s.Unknown || effect == Idle && len(a.sources) >= maxSources
 			isShort := c.Bytes <= usualGrowth && !overdrawn // such as an operator's deletion
-			return isNew && !isShort && a.IsSpent(Source{Effect: effect}, free)
+			return isNew && !isShort && !effect.isReserved() && a.IsSpent(Source{Effect: effect}, free)
 		case effect.isReserved():
 			return a.IsSpent(Source{Effect: effect}, free)
 		}
