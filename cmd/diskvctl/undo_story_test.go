@@ -16,12 +16,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/tests/bubble"
+	"diskv/tests/inproc"
 )
 
 // Each rule of undo has a story in testdata/undo. These lines are its input, and -rewrite writes the others:
 //
 //	app> SET k v            a write of the application; ops> makes mistakes, and new> is a further client
+//	cli> DEL k              the same on a new connection for each write, as a shell loop has; php> reads a key first
 //	app> DEL a; DEL b       a transaction, or with "script" before it a script
 //	app> 1..9 SET k# v      a loop, in which # is the number, and | separates writes
 //	? GET k                 a read; TTL has minutes
@@ -47,8 +50,9 @@ var (
 		with string
 	}{
 		{regexp.MustCompile(`(--addr|--from) \S+ `), ""},
-		{regexp.MustCompile(`default \S+ \((app|ops|new)\)`), "$1"},
+		{regexp.MustCompile(`default \S+ \((app|ops|new|cli|php)\)`), "$1"},
 		{regexp.MustCompile(`--client \S*/\S+`), "--client HOST/NAME"},
+		{regexp.MustCompile(`--client [\d.]+:\d+`), "--client ADDR"},
 		{regexp.MustCompile(`\d{4}-\d\d-\d\dT\S+Z`), "TIME"},
 		{regexp.MustCompile(`\b\d+\.\d+\b`), "SLOT"},
 		{regexp.MustCompile(`(--since|--until|--slot|--previewed) \d+`), "$1 SLOT"},
@@ -56,17 +60,31 @@ var (
 	}
 )
 
-func (s *teller) write(c plainConn, text string) {
+// connection returns the connection for the next write of a client.
+func (s *teller) connection(who string) plainConn {
+	c, lasts := s.clients[who]
+	if !lasts {
+		c = dialPlain(s.t, s.Addrs[0])
+		c.send("CLIENT SETNAME " + strings.TrimSuffix(who, ">"))
+	}
+	if who == "php>" {
+		c.send("GET session")
+	}
+	return c
+}
+
+func (s *teller) write(who, text string) {
 	if loop := loopSyntax.FindStringSubmatch(text); loop != nil {
 		first, _ := strconv.Atoi(loop[1])
 		last, _ := strconv.Atoi(loop[2])
 		for n := first; n <= last; n++ {
 			for write := range strings.SplitSeq(loop[3], " | ") {
-				s.write(c, strings.ReplaceAll(write, "#", fmt.Sprint(n)))
+				s.write(who, strings.ReplaceAll(write, "#", fmt.Sprint(n)))
 			}
 		}
 		return
 	}
+	c := s.connection(who)
 	text, scripted := strings.CutPrefix(text, "script ")
 	commands := strings.Split(text, "; ")
 	switch {
@@ -142,9 +160,9 @@ func (s *teller) play(story string) string {
 		switch who {
 		case "", "#":
 			told.WriteString(line)
-		case "app>", "ops>", "new>":
+		case "app>", "ops>", "new>", "cli>", "php>":
 			told.WriteString(line)
-			s.write(s.clients[who], rest)
+			s.write(who, rest)
 		case "?":
 			told.WriteString(line + s.read(strings.Fields(rest)))
 		case "$":
@@ -152,6 +170,19 @@ func (s *teller) play(story string) string {
 		}
 	}
 	return told.String()
+}
+
+// newTCPScene returns a scene whose log tells connections apart. All clients of a Unix socket have one address.
+func newTCPScene(t *testing.T) *scene {
+	t.Helper()
+	g := inproc.New(t, 1, keepingItsLog)
+	g.Addrs[0] = "127.0.0.1:7379" // on the network in memory
+	g.Options[0].Listen = g.Addrs[0]
+	g.Run(0)
+	g.AwaitReady()
+	s := &scene{dialPlain(t, g.Addrs[0]), g, g.Options[0].Dir}
+	s.awaitLevel(release.Current)
+	return s
 }
 
 func TestUndoStories(t *testing.T) {
@@ -165,7 +196,12 @@ func TestUndoStories(t *testing.T) {
 			story, err := os.ReadFile(file)
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
-				s := &teller{scene: newScene(t), clients: map[string]plainConn{}}
+				s := &teller{clients: map[string]plainConn{}}
+				if filepath.Base(file) == "connections.txt" {
+					s.scene = newTCPScene(t)
+				} else {
+					s.scene = newScene(t)
+				}
 				for _, name := range []string{"app", "ops", "new"} {
 					s.clients[name+">"] = dialPlain(t, s.Addrs[0])
 					s.clients[name+">"].send("CLIENT SETNAME " + name)

@@ -35,6 +35,8 @@ const (
 	Removed      Risk = "removed"       // keys that lose what clients may need
 	TrimmedLater Risk = "trimmed_later" // elements that writes outside the selection have trimmed
 	Routine      Risk = "routine"       // selected writes that may be work
+	Mixed        Risk = "mixed"         // selected writes that differ in their shapes or connections
+	Expiring     Risk = "expiring"      // keys whose shortened deadlines stay
 	Skipped      Risk = "skipped"       // skipped writes that may be a mistake
 	Released     Risk = "released"      // keys that return although clients may have removed them since
 )

@@ -23,7 +23,7 @@ type shapeCount struct {
 	first    *Write
 	families []string // of their first keys; one more than a plan names
 	flushes  bool     // so they are no work, however often they recur
-	doubtful bool     // a skipped one may be a mistake, or a selected one is by a connection that does other work
+	doubtful bool     // a skipped one may be a mistake, or a selected one is by several connections, or by one that does other work
 }
 
 // namedFamilies is the most families that a plan names for a shape.
@@ -159,6 +159,32 @@ func (u *Undo) noteRoutine() {
 	}
 }
 
+// noteMixed tells of a selection with several shapes or connections, because only some of them may be the mistake.
+func (u *Undo) noteMixed() {
+	f, routine := &u.plan.work, u.routineWrites()
+	undecided := slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool { return slices.Contains(f.include, c.id.String()) })
+	others := slices.DeleteFunc(slices.Clone(undecided), func(c *shapeCount) bool { return slices.Contains(routine, c) })
+	var parts []string
+	if len(undecided) > 1 && len(others) > 0 {
+		parts = append(parts, listShapes("--skip", others))
+	}
+	var busiest string
+	connections, most := 0, 0
+	for name, a := range u.plan.removals.authors {
+		connections += min(a.taken, 1)
+		if addr := name.host + name.port; a.taken > most || a.taken == most && addr < busiest {
+			busiest, most = addr, a.taken
+		}
+	}
+	if connections > len(f.selected) && len(f.selected) > 0 && !namesWrites(u.plan.selection) { // so --skip cannot separate them
+		parts = append(parts, fmt.Sprintf("%d connections have sent them, and --client %s selects the busiest, with %s", connections, history.ShellWord(busiest), cli.Count(most, "write")))
+	}
+	if len(parts) > 0 && len(u.pending) > 0 {
+		const text = "the selection has different writes, and takes back also those that were no mistake: "
+		u.tally.find(Finding{Text: text + strings.Join(parts, "; ")}.risking(Mixed, writesOf(f.selected.sorted())))
+	}
+}
+
 // noteSkipped tells of the skipped writes.
 func (p *plan) noteSkipped() {
 	const text = "these writes look like work, and are skipped; if they are a mistake, what they have removed stays away"
@@ -185,17 +211,20 @@ func (f *workFilter) skippedWrites() (doubtful, certain []*shapeCount) {
 	return doubtful, certain
 }
 
-// explainEmpty tells of the skipped writes of a selection that has no others, or returns "".
+// explainEmpty tells of the writes that an empty selection leaves out, or returns "".
 func (p *plan) explainEmpty(o *Options) string {
-	skipped := slices.Concat(p.work.skippedWrites())
-	if len(skipped) == 0 {
-		return ""
+	var parts []string
+	if skipped := slices.Concat(p.work.skippedWrites()); len(skipped) > 0 {
+		parts = append(parts, remarkOnSkipped(skipped))
 	}
-	text := remarkOnSkipped(skipped)
-	for _, offer := range p.offerSkipped(o) {
-		text += fmt.Sprintf("; %s, run: %s", offer.Purpose, offer.Command)
+	risk, offers := p.stillExpiring(o)
+	if risk.Count > 0 {
+		parts = append(parts, risk.Text)
 	}
-	return text
+	for _, offer := range append(p.offerSkipped(o), offers...) {
+		parts = append(parts, offer.Purpose+", run: "+offer.Command)
+	}
+	return strings.Join(parts, "; ")
 }
 
 // offerSkipped returns the command that includes the doubtful writes, if there are any. It keeps the whole range of the selection.

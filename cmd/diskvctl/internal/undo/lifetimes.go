@@ -1,9 +1,11 @@
 package undo
 
 import (
+	"fmt"
 	"slices"
 
 	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
+	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
@@ -60,6 +62,74 @@ func (ls lifetimes) of(v *visit, c *history.Change) lifetime {
 		return lifetime{}
 	}
 	return ls[groupKey{v.group, keyName{c.DB, string(c.Key)}}]
+}
+
+// shortened has the deadlines that clients have added or shortened in the range of a search for expiries. Their keys may expire after it.
+type shortened struct {
+	keys   map[groupKey]shortening // that still have such a deadline, or have expired outside the range
+	writes shapeCounts
+}
+
+// shortening has the shape of the write that has shortened a deadline.
+type shortening struct {
+	shape   shapeID
+	written bool // since, so the key would be a conflict
+}
+
+// shortens reports whether a change has added or shortened the deadline of a value.
+func shortens(c history.Change) bool {
+	before, after := deadlineOf(c.Before), deadlineOf(c.After)
+	return c.Before.Exists() && after != 0 && (before == 0 || after < before) && !replacesValue(&c)
+}
+
+func (v *visit) shortensDeadline() bool {
+	return slices.ContainsFunc(slices.Collect(v.sample), shortens)
+}
+
+// follow records the deadlines that a write has changed, once the plan has taken it or left it out.
+func (s *shortened) follow(v *visit, selection *history.Selection, inRange bool) {
+	leftOut, counts := inRange && v.shape != 0 && !v.taken, false
+	for c := range v.OfKeys(selection) {
+		key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
+		after := deadlineOf(c.After)
+		known, found := s.keys[key]
+		switch {
+		case leftOut && shortens(c):
+			s.keys[key] = shortening{shape: v.shape}
+			counts = true
+		case !found || !v.byClient() && !v.taken:
+		case after == deadlineOf(c.Before):
+			s.keys[key] = shortening{shape: known.shape, written: true}
+		case after == 0 || v.taken || v.shape != known.shape: // a repeated mistake renews nothing
+			delete(s.keys, key)
+		}
+	}
+	if counts {
+		s.writes.add(v)
+	}
+}
+
+// stillExpiring returns the risk of the shortened deadlines that stay. Each shape has its own command, because some are meant, as that of a lock is.
+func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
+	keys, shapes := map[shapeID]int{}, shapeCounts{}
+	for _, k := range p.shortened.keys {
+		shapes[k.shape] = p.shortened.writes[k.shape]
+		if !k.written {
+			keys[k.shape]++
+		}
+	}
+	counts := shapes.sorted()
+	slices.Reverse(counts)
+	for _, c := range counts {
+		if keys[c.id] == 0 || len(offers) == namedFamilies {
+			continue
+		}
+		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(keys[c.id], "key"), history.Quote([]byte(c.families[0])))
+		offers = append(offers, Offer{purpose, o.command(p.selection, append(o.decidingFlags(), "--include", c.id.String())...)})
+	}
+	n := len(p.shortened.keys)
+	const text = "this undo leaves out %s whose deadline was added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need a PERSIST or a new EXPIRE: %s"
+	return Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), listShapes("--include", counts))}.risking(Expiring, n), offers
 }
 
 func deadlineOf(v kv.Value) int64 {

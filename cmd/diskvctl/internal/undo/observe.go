@@ -78,7 +78,7 @@ func (p *plan) observeElements(v *visit, at *event, e *entry, c *history.Change,
 		return nil
 	}
 	if !selected {
-		if err := e.lost.observeTrim(v, at.moment, c); err != nil {
+		if err := e.lost.observeTrim(v, at.moment, c, &p.work); err != nil {
 			return err
 		}
 	}

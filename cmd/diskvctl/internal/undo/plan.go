@@ -51,6 +51,7 @@ type plan struct {
 	undos       undoFilter
 	work        workFilter
 	lifetimes   lifetimes
+	shortened   shortened
 	removals    removals
 	coverage    coverage
 	sweeps      []sweep
@@ -74,9 +75,10 @@ func newPlan(o *Options) *plan {
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
-		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals: removals{authors: map[history.Client]*author{}, released: map[string]bool{}},
-		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
+		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
+		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}},
+		shortened: shortened{keys: map[groupKey]shortening{}, writes: shapeCounts{}},
+		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
 
@@ -160,6 +162,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mark.Kind == "" {
 		v.shape = shapeOf(v)
 	}
+	if selecting && p.lifetimes != nil {
+		defer p.shortened.follow(v, p.selection, v.selected && !v.hasShape(p.work.skip))
+	}
 	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
 	if ordinary {
 		defer p.observeRemovals(v)
@@ -195,7 +200,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
-	selected, touches := v.selected && (p.selection.HasKind(w) || v.hasShape(p.work.include) && v.isLoss()), false
+	selected, touches := v.selected && (p.selection.HasKind(w) || v.hasShape(p.work.include) && (v.isLoss() || v.shortensDeadline())), false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
 			continue
@@ -254,7 +259,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mayBeRoutine && len(changed) > 0 {
 		count := p.work.selected.add(v)
 		a := p.authorOf(v)
-		count.doubtful = count.doubtful || a.works
+		reconnects := v.described().Client != count.first.Client // as PHP does for each request
+		count.doubtful = count.doubtful || a.works || reconnects
 	}
 }
 

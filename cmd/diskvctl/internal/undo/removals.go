@@ -14,7 +14,7 @@ import (
 	"diskv/kv"
 )
 
-// The removals outside a selection show two risks. Those of a connection with selected losses may be the rest of the accident,
+// The removals outside a selection show two risks. Those of a program with selected losses may be the rest of the accident,
 // as the SREM that follows each DEL of a purge. And all of them show which keys clients release by routine. After the accident
 // such a release finds nothing, so no log has it, and the undo returns a lock that nobody holds.
 
@@ -23,15 +23,21 @@ const seriesPause = 10 * time.Second
 
 // removals follows the writes of clients, during the first reading.
 type removals struct {
-	authors  map[history.Client]*author
+	authors  map[sender]*author
 	released map[string]bool // the families from which clients remove, or into which they move jobs
 }
+
+// sender names an author. Without a port, it names a program.
+type sender struct{ user, name, host, port string }
+
+func (s sender) program() sender { return sender{user: s.user, name: s.name, host: s.host} }
 
 // author is a connection. A shell loop has one for each command, so for --deleters it is a program.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
 	last     *Write      // of those
 	lostAt   time.Time   // of its last loss; zero if the series has ended
+	taken    int         // its selected writes
 	selected bool        // the selection has a loss of it
 	inRange  bool        // it has written in the range
 	works    bool        // with a write that is no loss
@@ -64,9 +70,10 @@ func (v *visit) isLoss() bool {
 
 // authorOf finds or adds the author of a write.
 func (p *plan) authorOf(v *visit) *author {
-	name := history.Client{Addr: v.Client.Addr, Name: v.Client.Name}
+	colon := max(strings.LastIndexByte(v.Client.Addr, ':'), 0)
+	name := sender{v.User, v.Client.Name, v.Client.Addr[:colon], v.Client.Addr[colon:]}
 	if p.selection.Deleters {
-		name.Addr = name.Addr[:max(strings.LastIndexByte(name.Addr, ':'), 0)]
+		name = name.program()
 	}
 	if p.removals.authors[name] == nil {
 		p.removals.authors[name] = new(author)
@@ -91,6 +98,9 @@ func (p *plan) observeRemovals(v *visit) {
 	a.inRange = a.inRange || inRange
 	a.works = a.works || inRange && !loss
 	a.selected = a.selected || v.taken && loss
+	if v.taken {
+		a.taken++
+	}
 	if !loss && !inRange || follows && !continues {
 		a.lostAt = time.Time{}
 		return
@@ -130,7 +140,7 @@ func (r *removals) observeReleases(v *visit) {
 	}
 }
 
-// noteLeftOut tells of the losses that the selection leaves out, although it has others of their connections. It returns the command for all.
+// noteLeftOut tells of the losses that the selection leaves out, although it has others of their programs. It returns the command for all.
 func (u *Undo) noteLeftOut() []Offer {
 	if u.Into != "" {
 		return nil
@@ -142,12 +152,17 @@ func (u *Undo) noteLeftOut() []Offer {
 		s.Slots = nil
 		s.First, s.Last = span.first, span.last
 	}
+	programs := map[sender]bool{}
+	for name, a := range u.plan.removals.authors {
+		programs[name.program()] = programs[name.program()] || a.selected
+	}
 	var clients []string
 	for name, a := range u.plan.removals.authors {
-		if a.selected {
-			clients = append(clients, name.Addr)
+		leftOut := a.leftOut != nil && a.inRange && programs[name.program()]
+		if a.selected || leftOut {
+			clients = append(clients, name.host+name.port)
 		}
-		if !a.selected || a.leftOut == nil {
+		if !leftOut {
 			continue
 		}
 		all.join(a.leftOut)

@@ -11,6 +11,7 @@ import (
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
 	u.noteRoutine()
+	u.noteMixed()
 	u.noteReturned()
 	u.noteReleases()
 	for _, e := range u.pending {

@@ -19,12 +19,17 @@ const namedWrites = 8
 type laterTrim struct {
 	moment
 	elements int
+	include  string // the flag without which a range skips it as work
 }
 
-// observeTrim records a change outside the selection if it is a trim.
-func (l *lost) observeTrim(v *visit, at moment, c *history.Change) error {
+// observeTrim records a change outside the selection if it is a trim. A worker that moves jobs on loses none.
+func (l *lost) observeTrim(v *visit, at moment, c *history.Change, work *workFilter) error {
 	if c.Deleted || c.Taken || v.mark.Kind != "" || !c.Before.Exists() || !c.Discarded && c.Before.Type() != kv.TypeStream {
 		return nil
+	}
+	h, err := work.handlingOf(v)
+	if err != nil || h.takesFrom[keyName{c.DB, string(c.Key)}] {
+		return err
 	}
 	edit, err := editOf(c)
 	if !c.Discarded && !edit.gained { // an XDEL, and no XADD with MAXLEN
@@ -36,8 +41,12 @@ func (l *lost) observeTrim(v *visit, at moment, c *history.Change) error {
 		all, err = contentOnlyIn(c.Before, c.After, c.DB, c.Key)
 		n = len(all)
 	}
+	trim := laterTrim{moment: at, elements: n}
+	if h.judgment != noWork {
+		trim.include = "--include " + v.shape.String()
+	}
 	if n > 0 {
-		l.trims = append(l.trims, laterTrim{at, n})
+		l.trims = append(l.trims, trim)
 	}
 	return err
 }
@@ -77,7 +86,13 @@ func (u *Undo) commandForTrims(e *entry, trims []laterTrim) string {
 	if len(e.lost.losses)+len(trims) > namedWrites {
 		s.First = e.first.Position
 		s.Last = trims[len(trims)-1].Position
-		return u.command(s, "--merge --partial")
+		flags := []string{"--merge --partial"}
+		for _, t := range trims {
+			if t.include != "" && !slices.Contains(flags, t.include) {
+				flags = append(flags, t.include)
+			}
+		}
+		return u.command(s, flags...)
 	}
 	for _, loss := range slices.Backward(e.lost.losses) {
 		s.Slots = append(s.Slots, loss.at.Position)

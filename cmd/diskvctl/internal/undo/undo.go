@@ -173,6 +173,10 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 // noteSelection tells what the selection leaves out.
 func (u *Undo) noteSelection() error {
 	u.offers = u.noteLeftOut()
+	if risk, offers := u.plan.stillExpiring(&u.Options); risk.Count > 0 {
+		u.tally.find(risk)
+		u.offers = append(u.offers, offers...)
+	}
 	u.plan.noteKept()
 	if u.Partial || u.Into != "" {
 		u.plan.noteCut()
