@@ -131,3 +131,19 @@ func TestACallerOfCeleryIsClosedIfAFailureDelaysItsSubscription(t *testing.T) {
 	c.greetFollowing()
 	require.True(t, c.Closed())
 }
+
+func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
+	for delay := time.Duration(0); delay < 2*time.Second; delay += proxy.ProbeInterval {
+		s := newScript(t)
+		c := talk{s.Open(), s}
+		s.setAll("no")
+		c.say("PUBLISH news m")
+		s.pass(delay)
+		c.answer("DISKV.RELAY .*", "-ERR unknown command") // the link to a member of release 0.5 has a timeout
+		c.answer("PUBLISH news m")
+		s.pass(proxy.DefaultPatience + time.Second)
+		reply := string(c.TakeOutput(nil))
+		c.Wrote(len(reply))
+		require.Equal(t, reply != ":0\r\n", c.Closed(), "after %s: %q", delay, reply)
+	}
+}

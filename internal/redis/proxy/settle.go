@@ -153,7 +153,7 @@ func (t *trouble) note(now time.Duration) {
 // watchTrouble gives up commands that have waited too long, and returns whether it has. A long command at a sound member may take any time.
 func (c *Conn) watchTrouble() bool {
 	switch {
-	case len(c.queue) == 0:
+	case len(c.queue) == 0 || c.queue[0].answer != nil: // the next step passes that answer on
 		return false
 	case c.closing:
 		if c.now-c.closedAt < maxSettling {
