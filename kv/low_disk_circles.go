@@ -88,8 +88,21 @@ func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
 		Delivers: journal.Delivered, Acknowledges: journal.Acknowledged, Rewinds: journal.Rewound,
 	})
 	if isWaste && s.passesLowDisk(cmd, a) && !mustPass(cmd, a) && !s.isChargedOtherwise(cmd, a) {
-		s.lowDisk.allowance.ChargeDebtor(s.debtorOf(cmd, a), cmd.Size())
+		from := s.debtorOf(cmd, a)
+		if !s.changesQueue() { // such as the renewal of a worker's lock
+			from.Keys = nil
+		}
+		s.lowDisk.allowance.ChargeDebtor(from, cmd.Size())
 	}
+}
+
+func (s *Store) changesQueue() bool {
+	for c := range s.sizeChanges {
+		if c.IsQueue {
+			return true
+		}
+	}
+	return false
 }
 
 // followIdle counts a logged write that has changed nothing, although its dry run has. The same XCLAIM, many times in a pipeline,

@@ -240,3 +240,11 @@ func TestAScriptThatOnlyPublishesLivesOnTheProgressOfWorkers(t *testing.T) {
 		require.Empty(t, m.run("LPOP jobs_"+strings.Repeat(";"+send, 20), job))
 	}
 }
+
+func TestAWorkerRenewsItsLockWithAScriptWhileItDrains(t *testing.T) {
+	m := newLowMember(t)
+	for job := range queuedJobs {
+		m.mustRun("LPOP jobs_"+strings.Repeat(";EVAL extend 1 name^ 100000000", 20), job)
+	}
+	require.Greater(t, m.logged, 2*allowance)
+}

@@ -162,3 +162,17 @@ func TestASpentReserveBarsNewScriptsOnlyIfTheyUseItToo(t *testing.T) {
 	}
 	require.Less(t, calls, 2000)
 }
+
+func TestADebtBesideProgressGetsMoreOfALargeDisk(t *testing.T) {
+	for progresses, want := range map[bool]int64{false: Size / 2, true: 30 << 20} {
+		var a Allowance
+		a.Measure(180<<20, 0)
+		for from := (Debtor{Name: "send"}); !a.BarsDebtor(from); {
+			if progresses {
+				a.repay(nil, 30)
+			}
+			a.ChargeDebtor(from, 2000)
+		}
+		require.InDelta(t, want, a.wasted, 10_000)
+	}
+}

@@ -26,7 +26,7 @@ type Debtor struct {
 	Name    string // of the command or script
 	Unknown bool   // the group has not stored the script
 	Words   uint32 // the hash of its arguments, apart from numbers
-	Keys    []Key  // that it declares; without any, all progress repays it
+	Keys    []Key  // that it declares, if it changes a queue; without any, all progress repays it
 }
 
 // debt is the waste of a source that no progress has repaid.
@@ -35,7 +35,8 @@ type debt struct {
 	isPooled bool // it stands for all calls with its name that have no debt of their own
 	bytes    int64
 	isSpent  bool
-	strikes  int // how often it has been spent
+	strikes  int  // how often it has been spent
+	isRepaid bool // progress has concerned it, so it may be that of a worker
 }
 
 // ownDebt returns the debt of a source, or nil.
@@ -86,12 +87,18 @@ func (a *Allowance) ChargeDebtor(from Debtor, bytes int) {
 }
 
 // debtLimit returns the debt at which a source is spent.
-func (a *Allowance) debtLimit() int64 { return min(max(a.left(), floor), Circles.ceiling()) }
+func (a *Allowance) debtLimit(d *debt) int64 {
+	limit := max(a.left(), floor)
+	if d.isRepaid && d.strikes == 0 {
+		return limit
+	}
+	return min(limit, Circles.ceiling())
+}
 
 // raise adds to a debt.
 func (a *Allowance) raise(d *debt, bytes int64) {
 	d.bytes += bytes
-	if !d.isSpent && d.bytes >= a.debtLimit() {
+	if !d.isSpent && d.bytes >= a.debtLimit(d) {
 		d.isSpent = true
 		d.strikes++
 	}
@@ -138,10 +145,11 @@ func (a *Allowance) repay(changed []Key, bytes int) {
 	for _, d := range concerned {
 		repaid := repaidWrites * (int64(bytes) + framingBytes) / int64(len(concerned)) >> d.strikes
 		if d.isSpent {
-			repaid = max(d.bytes-a.debtLimit(), 0) + probationBytes
+			repaid = max(d.bytes-a.debtLimit(d), 0) + probationBytes
 			d.isSpent = false
 		}
 		repaid = min(repaid, d.bytes)
+		d.isRepaid = true
 		d.bytes -= repaid
 		a.wasted -= repaid
 	}
