@@ -16,6 +16,7 @@ type bulkRow struct {
 // The tables, as the templates name them. The last one is on the page for developers.
 const (
 	sharedTable    = "shared"
+	setupsTable    = "setups"
 	recoveryTable  = "recovery"
 	developerTable = "developers"
 )
@@ -27,6 +28,12 @@ var bulkRows = []bulkRow{
 	{"shared-mixed", "shared", "pipelines of 100 commands: `GET`, with 20 % `SET`", valkey, "commands/s", sharedTable},
 	{"shared-ioredis", "shared", "ioredis with 200 callers: `GET`, with 20 % `SET`", valkey, "commands/s", sharedTable},
 	{"shared-bullmq", "shared", "BullMQ with 50 jobs under way, from `add` to completion", valkey, "jobs/s", sharedTable},
+	{"proxy-clients", "proxy", "through the proxy: `SET`, 64 clients", valkey, "commands/s", setupsTable},
+	{"proxy-mixed", "proxy", "through the proxy: pipelines of 100", valkey, "commands/s", setupsTable},
+	{"slow-disk-clients", "slow-disk", "slow disks: `SET`, 64 clients", valkey, "commands/s", setupsTable},
+	{"slow-disk-mixed", "slow-disk", "slow disks: pipelines of 100", valkey, "commands/s", setupsTable},
+	{"everysec-clients", "everysec", "the usual Redis: `SET`, 64 clients", valkey, "commands/s", setupsTable},
+	{"everysec-mixed", "everysec", "the usual Redis: pipelines of 100", valkey, "commands/s", setupsTable},
 	{"rejoin-small", "rejoin-small", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
 	{"rejoin-large", "rejoin", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
 	{"rejoin-cold", "rejoin", "the same with [values on disk](values-on-disk.md)", "Valkey's full copy", "s", recoveryTable},
@@ -112,3 +119,8 @@ func (r *bulkResults) ours() float64 {
 
 func (r *bulkResults) perGiB() string         { return rounded(r.ours() * (1 << 30) / float64(r.Bytes)) }
 func (r *bulkResults) perMillionKeys() string { return rounded(r.ours() * 1e6 / float64(r.Keys)) }
+
+func (r *bulkResults) ratio() string {
+	_, ratio := medianRound(r.Rounds)
+	return ratio.timesWithRange()
+}

@@ -262,6 +262,11 @@ func (r *latencyResults) rows() (rows []latencyRow) {
 	return rows
 }
 
+// hasTails reports whether the machine could measure the p99 of some load.
+func (r *latencyResults) hasTails() bool {
+	return slices.ContainsFunc(r.Measured, func(l latencies) bool { return r.medians(l.steadyLoad, l.System).Unpaused })
+}
+
 // headline returns the highest rate of SET, up to 1,000 a second, at which no system has met pauses. Otherwise it returns the lowest.
 func (r *latencyResults) headline() (best steadyLoad) {
 	for _, l := range r.Measured {

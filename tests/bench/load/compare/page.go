@@ -38,9 +38,11 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"cold":       (*results).coldRows,
 	"columns":    (*latencyResults).systems,
 	"headline":   func(r *latencyResults) string { return count(float64(r.headline().Rate)) },
+	"tails":      (*latencyResults).hasTails,
 	"steady":     (*latencyResults).rows,
 	"places":     (*zoneResults).rows,
 	"zoneMean":   func(z *zoneResults) string { return z.ratio().timesWithRange() },
+	"ratio":      (*bulkResults).ratio,
 	"perGiB":     (*bulkResults).perGiB,
 	"perMillion": (*bulkResults).perMillionKeys,
 }).ParseFS(templateFiles, "*.tmpl"))

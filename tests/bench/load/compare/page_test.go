@@ -46,7 +46,6 @@ func TestPagesAreMadeFromTheNumbers(t *testing.T) {
 		},
 		detailsFile: {
 			"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× | 25 | 17 |",
-			"serves 100,000 requests per second, and diskv 40,000: 0.4×.",
 			"| write, 1 client | 40,000 | 8,000 | 5.0× | 25 | 120 |\n",
 			"| diskv, at a follower | 4.0 | 2.0 |\n",
 			"**0.10× (0.09–0.11)**",

@@ -24,6 +24,9 @@ var operatorParts = []part{
 		return replace(&n.Valkey)(b.compare(ctx, valkey))
 	}},
 	bulkPart("shared", compareShared),
+	behindProxy.part(),
+	onSlowDisks.part(),
+	besideEverysec.part(),
 	{"latency", valkey, func(ctx context.Context, b *bench, n *numbers) error {
 		return replace(&n.Latency)(b.compareLatencies(ctx))
 	}},

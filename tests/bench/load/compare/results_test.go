@@ -31,15 +31,12 @@ func example() *results {
 		Servers:  []command{{"valkey-0", "valkey-server --port 1 --save ''"}},
 		Syncs:    []syncs{{100, 200}, {200, 400}, {110, 210}},
 	}
-	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000, waitingValkey: 32_000, everysec: 100_000}
+	speed := map[string]float64{diskv: 40_000, etcd: 8_000, valkey: 60_000, waitingValkey: 32_000}
 	for round, slow := range []float64{1, 2, 1} {
 		for _, w := range workloads {
 			names := []string{diskv, w.peer}
 			if w.peer == valkey {
 				names = append(names, waitingValkey)
-			}
-			if w.everysec {
-				names = append(names, everysec)
 			}
 			for _, name := range names {
 				rate := speed[name] * float64(w.pipeline) / slow

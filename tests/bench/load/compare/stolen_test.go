@@ -32,4 +32,11 @@ func TestPagesHaveNoP99OfAPausedMachine(t *testing.T) {
 
 	n.Bulk["rejoin-latency"].Unpaused = true
 	require.Contains(t, rendered(t, n, pageFile), "during a recovery | 16 ms |")
+
+	for i := range n.Latency.Measured {
+		n.Latency.Measured[i].Unpaused = false
+	}
+	page = rendered(t, n, pageFile)
+	require.Contains(t, page, "| `SET`, 1,000/s | 2.0 | 4.0 | 6.0 |\n")
+	require.NotContains(t, page, "A dash")
 }

@@ -24,7 +24,6 @@ const (
 	etcd   = "etcd"
 
 	waitingValkey = "Valkey with WAITAOF" // its clients add [durableWaits] to their writes
-	everysec      = "Valkey everysec"     // it fsyncs once a second
 
 	kvrocks        = "Kvrocks"
 	syncingKvrocks = "Kvrocks with fsync"
@@ -53,7 +52,7 @@ type server struct {
 // newSystems chooses the addresses of diskv and of a peer. It starts no process. profiles
 // enables the profiles of diskv.
 func newSystems(peer string, profiles bool) ([]*system, error) {
-	ports, err := process.FreePorts(5 * members)
+	ports, err := process.FreePorts(4 * members)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +61,7 @@ func newSystems(peer string, profiles bool) ([]*system, error) {
 	if peer == etcd {
 		return []*system{ours, newEtcd(a[2], a[3])}, nil
 	}
-	return []*system{ours, newValkey(valkey, "always", a[2]), newValkey(waitingValkey, "always", a[3]), newValkey(everysec, "everysec", a[4])}, nil
+	return []*system{ours, newValkey(valkey, "always", a[2]), newValkey(waitingValkey, "always", a[3])}, nil
 }
 
 // newDiskv returns a group whose members listen at addrs, and reach each other at public. Their directories begin with prefix.

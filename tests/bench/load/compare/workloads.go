@@ -13,7 +13,6 @@ type workload struct {
 	clients  int
 	pipeline int
 	follower bool // diskv's clients use a follower; Valkey's replicas take no writes
-	everysec bool // a Valkey that syncs once a second gets the load too
 	waits    bool // [durableWaits] follow each pipeline
 	headline bool // the page for operators shows it
 
@@ -43,13 +42,15 @@ var (
 	value      = strings.Repeat("v", 100)
 	setCommand = []string{"SET", "k" + random, value}
 	getCommand = []string{"GET", "k" + random}
+
+	concurrentWrites = repeat("SET, 64 clients", 64, 1, 60_000, setCommand...).asHeadline()
 )
 
 // workloads are in the order of a round. A read follows the write that fills its keys.
 var workloads = []workload{
 	repeat("SET, 1 client", 1, 1, 4000, setCommand...).asHeadline(),
 	repeat("GET, 1 client", 1, 1, 8000, getCommand...),
-	repeat("SET, 64 clients", 64, 1, 60_000, setCommand...).alsoEverysec().asHeadline(),
+	concurrentWrites,
 	repeat("GET, 64 clients", 64, 1, 80_000, getCommand...).asHeadline(),
 	repeat("SET at a follower", 64, 1, 40_000, setCommand...).atFollower(),
 	repeat("GET at a follower", 64, 1, 60_000, getCommand...).atFollower(),
@@ -81,11 +82,6 @@ func (w workload) atFollower() workload {
 	return w
 }
 
-func (w workload) alsoEverysec() workload {
-	w.everysec = true
-	return w
-}
-
 func (w workload) asHeadline() workload {
 	w.headline = true
 	return w
@@ -107,9 +103,6 @@ func (w workload) systems() []string {
 	names := []string{diskv, w.peer}
 	if w.peer == valkey && !w.onlyReads() {
 		names = append(names, waitingValkey)
-	}
-	if w.everysec {
-		names = append(names, everysec)
 	}
 	return names
 }
