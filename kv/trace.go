@@ -174,7 +174,8 @@ func (e *Effect) change(net keyspace.NetChange) Change {
 		c.Taken = acts&keyspace.Taken != 0
 		c.Named = acts&keyspace.Named != 0
 		c.Popped = !c.After.Exists() && !c.Deleted && acts&keyspace.Popped != 0
-		c.Discarded = acts&(keyspace.Deleted|keyspace.Discarded) != 0 || e.net.Flushed(net.DB)
+		flushed := net.Before != net.After && e.net.Flushed(net.DB) // Flushed knows only the databases that have changed
+		c.Discarded = acts&(keyspace.Deleted|keyspace.Discarded) != 0 || flushed
 		c.PushedLeft = acts&keyspace.PushedLeft != 0
 		c.PushedRight = acts&keyspace.PushedRight != 0
 	}

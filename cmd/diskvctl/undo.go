@@ -266,7 +266,7 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o.Discarded = u.Discarded()
 	o.Split = u.Split()
 	if err == nil {
-		o.Offers = u.Offers(r.yes)
+		o.Offers = u.Offers(ctx, r.yes)
 		r.idle = !u.HasWrites()
 		r.closes = u.EndsAnnouncement()
 		for step := range u.Steps() {

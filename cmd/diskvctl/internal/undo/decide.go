@@ -91,6 +91,9 @@ func (o *Options) waivers() (flags needs.Flags) {
 // report counts the final ruling on a key, and passes its findings on.
 func (u *Undo) report(e *entry) {
 	u.countDiscarded(e)
+	if !u.plan.shown {
+		u.noteEndlessKey(e)
+	}
 	if e.overwrites && !e.listed {
 		e.listed = true
 		u.unlisted = append(u.unlisted, overwrite{e, e.changedIn})

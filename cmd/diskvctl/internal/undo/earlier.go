@@ -51,7 +51,7 @@ func (u *earlierUndo) observe(v *visit, at *event, first *Write, p *plan, select
 // observeRemoval records a selected write that has deleted the key.
 func (u *earlierUndo) observeRemoval(v *visit, at *event) {
 	if u.covers(at) {
-		u.removals = append(u.removals, &event{at.moment, v.described()})
+		u.removals = append(u.removals, &event{moment: at.moment, Write: v.described()})
 	}
 }
 

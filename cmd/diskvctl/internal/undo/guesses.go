@@ -3,6 +3,7 @@ package undo
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -237,14 +238,36 @@ func (p *plan) offerSkipped(o *Options) []Offer {
 	return []Offer{{Purpose: "to include " + cli.Count(writesOf(doubtful), "skipped write"), Command: o.command(p.selection, flags...)}}
 }
 
-// offerWithoutRoutine returns the command that leaves the routine writes out, if it has any others.
-func (u *Undo) offerWithoutRoutine() []Offer {
+// offerWithoutRoutine returns the command that leaves the routine writes out, if that writes something.
+func (u *Undo) offerWithoutRoutine(ctx context.Context) []Offer {
 	routine := u.routineWrites()
-	if len(routine) == 0 || len(routine) == len(u.plan.work.selected) {
+	if len(routine) == 0 || len(routine) == len(u.plan.work.selected) || !u.writesWithout(ctx, routine) {
 		return nil
 	}
 	flags := append(u.decidingFlags(), flagFor("--skip", routine))
 	return []Offer{{Purpose: "to leave out " + cli.Count(writesOf(routine), "routine write"), Command: u.command(u.plan.selection, flags...)}}
+}
+
+// writesWithout reports whether an undo that skips some shapes has something to write. Skipped writes count as later ones, and may
+// make every key a conflict. So it reads the log again, unless a key depends on nothing but one write of another shape.
+func (u *Undo) writesWithout(ctx context.Context, skipped []*shapeCount) bool {
+	o := u.Options
+	o.Found = func(Finding) {}
+	o.Skip = slices.Clone(o.Skip)
+	for _, c := range skipped {
+		o.Skip = append(o.Skip, c.id.String())
+	}
+	for _, e := range u.pending {
+		alone := e.unit == nil && e.queue == nil && !isMergeable(e.before) && e.last != nil && e.last.moment == e.first.moment
+		if alone && !e.revived && !slices.Contains(o.Skip, e.first.shape.String()) {
+			return true
+		}
+	}
+	other, err := Select(ctx, u.target.client, u.logs.source, o)
+	if err == nil {
+		_, err = other.Plan(ctx)
+	}
+	return err == nil && other.HasWrites()
 }
 
 // decidingFlags returns the flags of this plan that a further one repeats. It has no --force, which needs a new decision.

@@ -3,6 +3,7 @@ package undo
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
 	"diskv/cmd/internal/cli"
@@ -17,8 +18,10 @@ import (
 
 // lifetime is what the log shows of the deadlines of a key. The zero value means that its past is unknown.
 type lifetime struct {
-	furthest int64 // Unix ms
-	bounded  bool  // it has had a deadline all along
+	furthest int64   // Unix ms
+	shape    shapeID // of the last write that has added or shortened its deadline
+	bounded  bool    // it has had a deadline all along
+	meant    bool    // the operator skips that shape, so the key has expired rightly
 }
 
 // hadNone reports whether the key is known to have been without a deadline.
@@ -35,7 +38,7 @@ func newLifetimes(s *history.Selection) lifetimes {
 }
 
 // follow records the deadlines that a write has changed.
-func (ls lifetimes) follow(v *visit, s *history.Selection) {
+func (ls lifetimes) follow(v *visit, s *history.Selection, skip []string) {
 	if ls == nil {
 		return
 	}
@@ -46,12 +49,17 @@ func (ls lifetimes) follow(v *visit, s *history.Selection) {
 		switch {
 		case after == 0:
 			delete(ls, key)
+		case before == after:
+		case v.hasShape(skip) && (before == 0 || after < before):
+			ls[key] = lifetime{furthest: after, bounded: true, meant: true}
 		case before == 0:
-			ls[key] = lifetime{furthest: after, bounded: !c.Before.Exists()}
-		case before != after && replacesValue(&c):
+			ls[key] = lifetime{furthest: after, shape: v.shape, bounded: !c.Before.Exists()}
+		case replacesValue(&c):
 			ls[key] = lifetime{furthest: after, bounded: true}
-		case before != after:
-			ls[key] = lifetime{furthest: max(known.furthest, before, after), bounded: known.bounded || !found}
+		case after < before:
+			ls[key] = lifetime{furthest: max(known.furthest, before), shape: v.shape, bounded: known.bounded || !found}
+		default:
+			ls[key] = lifetime{furthest: max(known.furthest, after), shape: known.shape, bounded: known.bounded || !found}
 		}
 	}
 }
@@ -143,7 +151,7 @@ func deadlineOf(v kv.Value) int64 {
 func (p *plan) boundLifetimes() {
 	for e := range p.each {
 		switch {
-		case !e.revived:
+		case !e.revived || e.life.meant:
 		case e.queue != nil:
 			e.life.bounded = e.life.bounded || jobs.IsLock(e.key)
 		case p.namesKeys():
@@ -154,6 +162,18 @@ func (p *plan) boundLifetimes() {
 
 // outlivesDeadline reports whether the key returns even if its deadline has passed.
 func (e *entry) outlivesDeadline() bool { return e.revived && !e.life.bounded }
+
+// noteEndlessKey tells of a key that had a deadline before the selection, and that the undo leaves without one.
+func (u *Undo) noteEndlessKey(e *entry) {
+	keepsPresent := e.outcome != writes || e.merges && !e.regainsDeadline()
+	endless := !e.deletes() && e.deadline == 0
+	if keepsPresent {
+		endless = e.now.Exists() && e.now.Deadline() == 0 && !e.isOutlived()
+	}
+	if former := deadlineOf(e.before); endless && former != 0 && !e.revived && !e.copies {
+		u.tally.find(e.risk(LostDeadline, 1, "it ends without a deadline, and stays until you run EXPIRE or delete it; its former one was %s", Date(time.UnixMilli(former))))
+	}
+}
 
 // noteLostDeadlines tells of a key or of fields that return without their deadlines.
 func (u *Undo) noteLostDeadlines(e *entry) error {

@@ -2,6 +2,7 @@ package undo
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -190,9 +191,9 @@ func (o *Options) command(s *history.Selection, flags ...string) string {
 }
 
 // Offers returns the further commands. Call it after Plan. If Apply follows, it is too late to leave writes out.
-func (u *Undo) Offers(applies bool) (all []Offer) {
+func (u *Undo) Offers(ctx context.Context, applies bool) (all []Offer) {
 	if !applies {
-		all = u.offerWithoutRoutine()
+		all = u.offerWithoutRoutine(ctx)
 	}
 	all = append(all, u.plan.offerSkipped(&u.Options)...)
 	all = append(all, u.offers...)

@@ -132,7 +132,7 @@ func (p *plan) followTaking(d *descent, name keyName, now kv.Value, t *taking) e
 		return nil
 	}
 	origin := &entry{key: name.name, db: uint8(name.db), before: t.value, after: now}
-	origin.selected = &event{t.moment, t.write}
+	origin.selected = &event{moment: t.moment, Write: t.write}
 	// The scripts of a queue name its stream of events, whose routine trims must not hold back all their keys.
 	origin.shrank = mergeable(t.value.Type()) && t.value.Type() != kv.TypeStream
 	flows, err := d.lossFlows(origin)

@@ -31,6 +31,7 @@ func (m moment) before(other moment) bool { return m.compare(other) < 0 }
 type event struct {
 	moment
 	*Write // nil until a key needs it
+	shape  shapeID
 }
 
 // plan learns from the writes of the log what an undo has to do.
@@ -117,7 +118,7 @@ func (v *visit) commands() [][][]byte {
 // eventOf returns the write as an event of a key.
 func (v *visit) eventOf(key []byte) *event {
 	if at := (moment{v.Tenure(key), v.Position}); v.event == nil || v.event.moment != at {
-		v.event = &event{moment: at}
+		v.event = &event{moment: at, shape: v.shape}
 	}
 	return v.event
 }
@@ -156,7 +157,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	selecting := p.ends == nil
 	v.selected = (v.byClient() || len(p.selection.Kinds) > 0) && p.selection.HasWrite(w) && (selecting || w.Origin.Slot <= p.ends[group])
 	if selecting && v.selected {
-		defer p.lifetimes.follow(v, p.selection) // an expiry needs what precedes it
+		defer p.lifetimes.follow(v, p.selection, p.work.skip) // an expiry needs what precedes it
 	}
 	mark := w.Mark()
 	if mark.Kind == "" {
@@ -312,7 +313,7 @@ func (p *plan) noteArrivals(v *visit) {
 	}
 	for c := range v.OfKeys(p.selection) {
 		if e := p.keys[c.DB][string(c.Key)]; e != nil && c.After.Exists() {
-			e.arrival = later(e.arrival, &event{v.eventOf(c.Key).moment, &Write{Group: v.group}})
+			e.arrival = later(e.arrival, &event{moment: v.eventOf(c.Key).moment, Write: &Write{Group: v.group}})
 		}
 	}
 }

@@ -49,12 +49,17 @@ func removes(c *history.Change) bool {
 	switch {
 	case !c.Before.Exists() || c.Taken:
 		return false
-	case !c.After.Exists() || c.Named || c.Discarded:
+	case !c.After.Exists() || c.Named:
 		return true
-	case !mergeable(c.Before.Type()) || c.After.Bytes() >= c.Before.Bytes():
+	case !mergeable(c.Before.Type()):
+		return c.Discarded
+	case !c.Discarded && c.After.Bytes() >= c.Before.Bytes():
 		return false
 	}
 	edit, err := editOf(c)
+	if c.Discarded { // a new collection may have all that the former one had
+		return err != nil || edit.vanished || edit.replaced || edit.dropped || len(edit.removed) > 0
+	}
 	return err != nil || len(edit.removed) > 0 && !edit.gained
 }
 
@@ -158,7 +163,8 @@ func (u *Undo) noteLeftOut() []Offer {
 	}
 	var clients []string
 	for name, a := range u.plan.removals.authors {
-		leftOut := a.leftOut != nil && a.inRange && programs[name.program()]
+		unrelated := !a.selected && a.works && a.outside // a worker on the same host, whose address would select all its work
+		leftOut := a.leftOut != nil && a.inRange && programs[name.program()] && !unrelated
 		if a.selected || leftOut {
 			clients = append(clients, name.host+name.port)
 		}

@@ -10,6 +10,11 @@ import (
 
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
+	for _, e := range u.pending { // the undo of an expiry takes back the write that has set the deadline
+		if id := e.life.shape; u.plan.shortened.writes[id] != nil {
+			u.plan.work.selected[id] = u.plan.shortened.writes[id]
+		}
+	}
 	u.noteRoutine()
 	u.noteMixed()
 	u.noteReturned()

@@ -258,7 +258,7 @@ func (e *entry) fieldsExpired() bool {
 // rightExpiry returns the text for a key that stays expired, although the selection has its expiry.
 func (e *entry) rightExpiry() remark {
 	const text = "the furthest deadline that it has had has passed, at %s"
-	if e.queue != nil {
+	if e.queue != nil || e.life.meant {
 		return say(text, Date(time.UnixMilli(e.deadline)))
 	}
 	return say(text+"; --key or --prefix returns it without one", Date(time.UnixMilli(e.deadline)))
