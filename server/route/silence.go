@@ -38,11 +38,11 @@ func (rt *Router) mayAnswer(addr string) bool {
 // awaitMembers waits until done closes, and returns whether it has. It gives up after relayPatience, or when all members
 // that owe a reply have fallen silent.
 func (rt *Router) awaitMembers(done <-chan struct{}, owing func() []string) bool {
-	for left := rt.relayPatience(); left > 0; left -= lookInterval {
+	for deadline := time.Now().Add(rt.relayPatience()); time.Now().Before(deadline); {
 		select {
 		case <-done:
 			return true
-		case <-time.After(min(left, lookInterval)):
+		case <-time.After(min(time.Until(deadline), lookInterval)):
 		}
 		if !slices.ContainsFunc(owing(), rt.mayAnswer) {
 			break
