@@ -242,6 +242,7 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	if err != nil {
 		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, written, r.out.Command)
 	}
+	r.out.Offers = u.Useful(ctx, r.out.Offers) // only now, because they run after this undo, and must not delay it
 	return r.conclude()
 }
 
@@ -266,7 +267,10 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 	o.Discarded = u.Discarded()
 	o.Split = u.Split()
 	if err == nil {
-		o.Offers = u.Offers(ctx, r.yes)
+		o.Offers = u.Offers(r.yes)
+		if !r.yes {
+			o.Offers = u.Useful(ctx, o.Offers)
+		}
 		r.idle = !u.HasWrites()
 		r.closes = u.EndsAnnouncement()
 		for step := range u.Steps() {

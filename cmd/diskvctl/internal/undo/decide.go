@@ -115,6 +115,10 @@ func (u *Undo) report(e *entry) {
 		e.listed = e.listed || e.merges
 	}
 	for _, f := range e.notes {
+		if f.offer != nil && !u.plan.shown {
+			u.trimmed = append(u.trimmed, f)
+			continue
+		}
 		u.tally.find(f)
 	}
 	e.notes = nil

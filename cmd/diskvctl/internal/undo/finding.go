@@ -51,6 +51,8 @@ type Finding struct {
 	Reason string
 	Risk   Risk // empty: none
 	Count  int  // of what is at risk; 0: unknown
+
+	offer *Offer // a command that joins Text if it is useful
 }
 
 // risking returns the finding as a risk.

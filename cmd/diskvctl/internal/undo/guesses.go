@@ -3,7 +3,6 @@ package undo
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -102,13 +101,13 @@ func writesOf(counts []*shapeCount) (writes int) {
 	return writes
 }
 
-// flagFor returns a flag with some shapes as its value.
-func flagFor(flag string, counts []*shapeCount) string {
+// idsOf returns some shapes as values of --skip or --include.
+func idsOf(counts []*shapeCount) []string {
 	ids := make([]string, len(counts))
 	for i, c := range counts {
 		ids[i] = c.id.String()
 	}
-	return flag + " " + strings.Join(ids, ",")
+	return ids
 }
 
 // listShapes describes some shapes in one line, each with its flag.
@@ -212,8 +211,8 @@ func (f *workFilter) skippedWrites() (doubtful, certain []*shapeCount) {
 	return doubtful, certain
 }
 
-// explainEmpty tells of the writes that an empty selection leaves out, or returns "".
-func (p *plan) explainEmpty(o *Options) string {
+// explainEmpty tells of the writes that an empty selection leaves out, or returns "". The offers include them.
+func (p *plan) explainEmpty(o *Options) (string, []Offer) {
 	var parts []string
 	if skipped := slices.Concat(p.work.skippedWrites()); len(skipped) > 0 {
 		parts = append(parts, remarkOnSkipped(skipped))
@@ -222,10 +221,7 @@ func (p *plan) explainEmpty(o *Options) string {
 	if risk.Count > 0 {
 		parts = append(parts, risk.Text)
 	}
-	for _, offer := range append(p.offerSkipped(o), offers...) {
-		parts = append(parts, offer.Purpose+", run: "+offer.Command)
-	}
-	return strings.Join(parts, "; ")
+	return strings.Join(parts, "; "), append(p.offerSkipped(o), offers...)
 }
 
 // offerSkipped returns the command that includes the doubtful writes, if there are any. It keeps the whole range of the selection.
@@ -234,40 +230,29 @@ func (p *plan) offerSkipped(o *Options) []Offer {
 	if len(doubtful) == 0 {
 		return nil
 	}
-	flags := append(o.decidingFlags(), flagFor("--include", doubtful))
-	return []Offer{{Purpose: "to include " + cli.Count(writesOf(doubtful), "skipped write"), Command: o.command(p.selection, flags...)}}
+	return []Offer{o.offer("to include "+cli.Count(writesOf(doubtful), "skipped write"), p.selection, o.including(doubtful...))}
 }
 
-// offerWithoutRoutine returns the command that leaves the routine writes out, if that writes something.
-func (u *Undo) offerWithoutRoutine(ctx context.Context) []Offer {
+// offerWithoutRoutine returns the command that leaves the routine writes out, if it has any others.
+func (u *Undo) offerWithoutRoutine() []Offer {
 	routine := u.routineWrites()
-	if len(routine) == 0 || len(routine) == len(u.plan.work.selected) || !u.writesWithout(ctx, routine) {
+	if len(routine) == 0 || len(routine) == len(u.plan.work.selected) {
 		return nil
 	}
-	flags := append(u.decidingFlags(), flagFor("--skip", routine))
-	return []Offer{{Purpose: "to leave out " + cli.Count(writesOf(routine), "routine write"), Command: u.command(u.plan.selection, flags...)}}
+	next := u.including()
+	next.Skip = idsOf(routine)
+	offer := u.offer("to leave out "+cli.Count(writesOf(routine), "routine write"), u.plan.selection, next)
+	offer.proven = u.hasKeyApartFrom(offer.options.Skip)
+	return []Offer{offer}
 }
 
-// writesWithout reports whether an undo that skips some shapes has something to write. Skipped writes count as later ones, and may
-// make every key a conflict. So it reads the log again, unless a key depends on nothing but one write of another shape.
-func (u *Undo) writesWithout(ctx context.Context, skipped []*shapeCount) bool {
-	o := u.Options
-	o.Found = func(Finding) {}
-	o.Skip = slices.Clone(o.Skip)
-	for _, c := range skipped {
-		o.Skip = append(o.Skip, c.id.String())
-	}
-	for _, e := range u.pending {
+// hasKeyApartFrom reports whether a pending key depends on nothing but one write, which has none of some shapes.
+// Skipped writes count as later ones, and may make every other key a conflict.
+func (u *Undo) hasKeyApartFrom(shapes []string) bool {
+	return slices.ContainsFunc(u.pending, func(e *entry) bool {
 		alone := e.unit == nil && e.queue == nil && !isMergeable(e.before) && e.last != nil && e.last.moment == e.first.moment
-		if alone && !e.revived && !slices.Contains(o.Skip, e.first.shape.String()) {
-			return true
-		}
-	}
-	other, err := Select(ctx, u.target.client, u.logs.source, o)
-	if err == nil {
-		_, err = other.Plan(ctx)
-	}
-	return err == nil && other.HasWrites()
+		return alone && !e.revived && !slices.Contains(shapes, e.first.shape.String())
+	})
 }
 
 // decidingFlags returns the flags of this plan that a further one repeats. It has no --force, which needs a new decision.

@@ -133,7 +133,7 @@ func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
 			continue
 		}
 		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(keys[c.id], "key"), history.Quote([]byte(c.families[0])))
-		offers = append(offers, Offer{purpose, o.command(p.selection, append(o.decidingFlags(), "--include", c.id.String())...)})
+		offers = append(offers, o.offer(purpose, p.selection, o.including(c)))
 	}
 	n := len(p.shortened.keys)
 	const text = "this undo leaves out %s whose deadline was added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need a PERSIST or a new EXPIRE: %s"

@@ -312,8 +312,22 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 	if len(l.plan.selection.Kinds) == 0 {
 		hint += ", and only --kind selects an expiry or an eviction"
 	}
-	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(l.plan.undos.remark(), l.plan.explainEmpty(l.options), l.plan.selection.PatternHint(), hint))
+	explanation := l.plan.undos.remark()
+	var offers []Offer
+	if explanation == "" {
+		explanation, offers = l.plan.explainEmpty(l.options)
+	}
+	text := fmt.Sprintf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(explanation, l.plan.selection.PatternHint(), hint))
+	return &emptySelectionError{text, offers}
 }
+
+// emptySelectionError tells that no write is selected. Its text lacks the offers, which are still to try.
+type emptySelectionError struct {
+	text   string
+	offers []Offer
+}
+
+func (e *emptySelectionError) Error() string { return e.text }
 
 // lag describes the slots of a running group that a reader lacks, or returns "".
 func lag(r *history.Reader, running *liveGroup) string {

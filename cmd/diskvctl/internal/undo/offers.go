@@ -14,12 +14,16 @@ import (
 )
 
 // An operator runs what a plan prints. So a plan offers a further command only if it has found a key that this would write.
-// For a flag that solves conflicts, it decides a second time, with that flag. The same trial corrects the advice in each conflict.
+// Each command passes Useful, which reads the log again and plans it, unless this plan has a proof already.
+// For a flag that solves conflicts, the proof is a second decision, with that flag. The same trial corrects the advice in each conflict.
 
 // Offer is the command of a further plan, for keys that this one leaves alone.
 type Offer struct {
 	Purpose string `json:"purpose"`
 	Command string `json:"command"`
+
+	options Options // of the command
+	proven  bool    // this plan shows that the command writes something
 }
 
 // remedy has the flags that may solve a conflict.
@@ -130,7 +134,7 @@ func (u *Undo) tryRemedies(entries []*entry, base *graph) (correct func(*entry),
 	if err != nil {
 		return nil, err
 	}
-	u.offer(plain)
+	u.offerRemedy(plain)
 	widest, partial := plain, trial{}
 	if !u.Partial && slices.ContainsFunc(entries, func(e *entry) bool { return mayHelp(e) && (!plain.writes[e] || e.outcome != conflicts) }) {
 		widest, err = u.bestTrial(true, entries, base)
@@ -140,7 +144,7 @@ func (u *Undo) tryRemedies(entries []*entry, base *graph) (correct func(*entry),
 		partial, err = u.try(remedy{u.Merge, u.Fields, true}, entries, base)
 	}
 	if widest.gain > plain.gain {
-		u.offer(widest)
+		u.offerRemedy(widest)
 	}
 	return func(e *entry) {
 		switch {
@@ -167,33 +171,78 @@ func (t *trial) has(e *entry) bool {
 	return found
 }
 
-func (r remedy) flags() []string {
-	return (&Options{Merge: r.merge, Fields: r.fields, Partial: r.partial}).decidingFlags()
+func (r remedy) options() Options {
+	return Options{Merge: r.merge, Fields: r.fields, Partial: r.partial}
 }
 
-// offer adds the command of a trial, if that writes a conflict.
-func (u *Undo) offer(t trial) {
+func (r remedy) flags() []string { return new(r.options()).decidingFlags() }
+
+// offerRemedy adds the command of a trial, if that writes a conflict.
+func (u *Undo) offerRemedy(t trial) {
 	purpose := "to solve " + cli.Count(len(t.writes), "conflict")
 	if t.partial && !u.Partial || slices.Contains(slices.Collect(maps.Values(t.writes)), false) {
 		purpose = "to undo " + cli.Count(len(t.writes), "conflict") + " at least in part"
 	}
 	if len(t.writes) > 0 {
-		u.offers = append(u.offers, Offer{purpose, u.command(u.Exact(), t.flags()...)})
+		offer := u.offer(purpose, u.Exact(), t.options())
+		offer.proven = true
+		u.offers = append(u.offers, offer)
 	}
 }
 
-// command returns the command line of a plan with a selection and some flags.
-func (o *Options) command(s *history.Selection, flags ...string) string {
-	if o.End != "" && slices.Contains(flags, "--merge") {
-		flags = append(flags, "--end", o.End)
+// offer returns the command of a further plan. Of next, it takes the deciding flags, and the shapes to add to those of this plan.
+func (o *Options) offer(purpose string, s *history.Selection, next Options) Offer {
+	words := slices.Concat(o.Command, s.Args(), next.decidingFlags())
+	if len(next.Skip) > 0 {
+		words = append(words, "--skip", strings.Join(next.Skip, ","))
 	}
-	return strings.Join(slices.Concat(o.Command, s.Args(), flags), " ")
+	if len(next.Include) > 0 {
+		words = append(words, "--include", strings.Join(next.Include, ","))
+	}
+	if next.Merge && o.End != "" {
+		next.End = o.End
+		words = append(words, "--end", o.End)
+	}
+	next.Selection = s
+	next.Skip = slices.Concat(o.Skip, next.Skip)
+	next.Include = slices.Concat(o.Include, next.Include)
+	next.Timeout = o.Timeout
+	next.OpenMember = o.OpenMember
+	next.isTrial = true
+	return Offer{Purpose: purpose, Command: strings.Join(words, " "), options: next}
 }
 
-// Offers returns the further commands. Call it after Plan. If Apply follows, it is too late to leave writes out.
-func (u *Undo) Offers(ctx context.Context, applies bool) (all []Offer) {
+// including returns the deciding flags of this plan, with further shapes to include.
+func (o *Options) including(counts ...*shapeCount) Options {
+	return Options{Merge: o.Merge, Fields: o.Fields, Overwrite: o.Overwrite, Partial: o.Partial, Into: o.Into, Include: idsOf(counts)}
+}
+
+// Useful returns the offers whose commands would write something now, and would not be refused.
+func (u *Undo) Useful(ctx context.Context, offers []Offer) (useful []Offer) {
+	if u.isTrial {
+		return nil
+	}
+	for _, offer := range offers {
+		if offer.proven || u.wouldWrite(ctx, offer.options) {
+			useful = append(useful, offer)
+		}
+	}
+	return useful
+}
+
+// wouldWrite reports whether the plan of another undo succeeds, and has a write.
+func (u *Undo) wouldWrite(ctx context.Context, o Options) bool {
+	other, err := Select(ctx, u.target.client, u.logs.source, o)
+	if err == nil {
+		_, err = other.Plan(ctx)
+	}
+	return err == nil && other.HasWrites()
+}
+
+// Offers returns the further commands, for Useful to choose from. Call it after Plan. If Apply follows, it is too late to leave writes out.
+func (u *Undo) Offers(applies bool) (all []Offer) {
 	if !applies {
-		all = u.offerWithoutRoutine(ctx)
+		all = u.offerWithoutRoutine()
 	}
 	all = append(all, u.plan.offerSkipped(&u.Options)...)
 	all = append(all, u.offers...)
@@ -202,16 +251,16 @@ func (u *Undo) Offers(ctx context.Context, applies bool) (all []Offer) {
 	}
 	prefixes := map[int][]string{}
 	for _, q := range u.queues.away {
-		prefixes[q.Counter.DB] = append(prefixes[q.Counter.DB], "--prefix "+history.ShellWord(q.Prefix()))
+		prefixes[q.Counter.DB] = append(prefixes[q.Counter.DB], q.Prefix())
 	}
 	for _, db := range slices.Sorted(maps.Keys(prefixes)) {
 		s := u.Exact()
 		s.Keys = nil
-		s.Prefixes = nil
+		s.Prefixes = prefixes[db]
 		if u.queues.severalDBs {
 			s.DBs = []int{db}
 		}
-		all = append(all, Offer{fmt.Sprint("for the copy of ", cli.Count(len(prefixes[db]), "queue")), u.command(s, append(prefixes[db], "--into old:")...)})
+		all = append(all, u.offer(fmt.Sprint("for the copy of ", cli.Count(len(prefixes[db]), "queue")), s, Options{Into: "old:"}))
 	}
 	return all
 }

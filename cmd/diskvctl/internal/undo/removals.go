@@ -191,8 +191,7 @@ func (u *Undo) noteLeftOut() []Offer {
 	}
 	const text = "the selection leaves out other removals of the same clients; if they belong to the mistake, the undo repairs only a part: "
 	u.tally.find(Finding{Text: text + listShapes("--include", counts)}.risking(Skipped, writesOf(counts)))
-	flags := append(u.decidingFlags(), flagFor("--include", counts))
-	return []Offer{{"to include " + cli.Count(writesOf(counts), "other removal"), u.command(s, flags...)}}
+	return []Offer{u.offer("to include "+cli.Count(writesOf(counts), "other removal"), s, u.including(counts...))}
 }
 
 // extend widens the range of a selection to a write.

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"context"
 	"slices"
 
 	"diskv/cmd/internal/cli"
@@ -15,11 +16,14 @@ import (
 // namedWrites is the most writes that such a command names by their slots. For more, it has a range.
 const namedWrites = 8
 
+// triedKeys is the most keys that get such a command, because the trial of each one reads the log again.
+const triedKeys = 8
+
 // laterTrim is a trim outside the selection.
 type laterTrim struct {
 	moment
 	elements int
-	include  string // the flag without which a range skips it as work
+	include  string // its shape, if a range skips it as work
 }
 
 // observeTrim records a change outside the selection if it is a trim. A worker that moves jobs on loses none.
@@ -43,7 +47,7 @@ func (l *lost) observeTrim(v *visit, at moment, c *history.Change, work *workFil
 	}
 	trim := laterTrim{moment: at, elements: n}
 	if h.judgment != noWork {
-		trim.include = "--include " + v.shape.String()
+		trim.include = v.shape.String()
 	}
 	if n > 0 {
 		l.trims = append(l.trims, trim)
@@ -75,24 +79,38 @@ func (u *Undo) noteLaterTrims(e *entry, st *standing) {
 	if e.lostType == kv.TypeList {
 		advice = "select both in one undo, or its elements will return ahead of these"
 	}
-	f := e.finding(Note, "it was trimmed later, by %s in %s from slot %v on; if that was a mistake too, %s: %s",
-		cli.Count(elements, "element"), cli.Count(len(trims), "write"), trims[0].Position, advice, u.commandForTrims(e, trims))
+	f := e.finding(Note, "it was trimmed later, by %s in %s from slot %v on", cli.Count(elements, "element"), cli.Count(len(trims), "write"), trims[0].Position)
+	f.offer = new(u.offerForTrims("if that was a mistake too, "+advice, e, trims))
 	e.notes = append(e.notes, f.risking(TrimmedLater, elements))
 }
 
-// commandForTrims returns the command that merges the selected losses of a key together with its later trims.
-func (u *Undo) commandForTrims(e *entry, trims []laterTrim) string {
+// reportTrimmed passes on the findings of later trims, each with its command if that is useful.
+func (u *Undo) reportTrimmed(ctx context.Context) {
+	for i, f := range u.trimmed {
+		if i >= triedKeys {
+			f.Text += "; if that was a mistake too, plan with its --key for the command"
+		} else if len(u.Useful(ctx, []Offer{*f.offer})) > 0 {
+			f.Text += "; " + f.offer.Purpose + ": " + f.offer.Command
+			f.Reason += "; %s: %s"
+		}
+		u.tally.find(f)
+	}
+	u.trimmed = nil
+}
+
+// offerForTrims returns the command that merges the selected losses of a key together with its later trims.
+func (u *Undo) offerForTrims(purpose string, e *entry, trims []laterTrim) Offer {
+	next := Options{Merge: true, Partial: true}
 	s := &history.Selection{Keys: []string{e.key}, DBs: []int{int(e.db)}, Group: uint64(e.first.Group)}
 	if len(e.lost.losses)+len(trims) > namedWrites {
 		s.First = e.first.Position
 		s.Last = trims[len(trims)-1].Position
-		flags := []string{"--merge --partial"}
 		for _, t := range trims {
-			if t.include != "" && !slices.Contains(flags, t.include) {
-				flags = append(flags, t.include)
+			if t.include != "" && !slices.Contains(next.Include, t.include) {
+				next.Include = append(next.Include, t.include)
 			}
 		}
-		return u.command(s, flags...)
+		return u.offer(purpose, s, next)
 	}
 	for _, loss := range slices.Backward(e.lost.losses) {
 		s.Slots = append(s.Slots, loss.at.Position)
@@ -100,5 +118,5 @@ func (u *Undo) commandForTrims(e *entry, trims []laterTrim) string {
 	for _, t := range trims {
 		s.Slots = append(s.Slots, t.Position)
 	}
-	return u.command(s, "--merge --partial")
+	return u.offer(purpose, s, next)
 }

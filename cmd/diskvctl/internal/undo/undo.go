@@ -30,6 +30,7 @@ package undo
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -64,6 +65,8 @@ type Options struct {
 	// Found gets each finding, and Progress the number of keys that are dealt with. One goroutine at a time calls them.
 	Found    func(Finding)
 	Progress func(done, total int64)
+
+	isTrial bool // the plan only tries an offer, so it tries none of its own
 }
 
 // Undo is one undo. Its methods are for one goroutine, in the order Select, Plan, Apply.
@@ -84,7 +87,8 @@ type Undo struct {
 	review    review
 	queues    jobQueues
 
-	offers []Offer
+	offers  []Offer
+	trimmed []Finding // those whose commands are still to try
 
 	leavesLoss bool // a conflict is absent, or a further undo would solve it
 }
@@ -100,6 +104,11 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	}
 	u.writer = newWriter(u.target, u.limits, u.tally, &o, u.plan.drafts)
 	u.view, err = u.logs.selectWrites(ctx)
+	if empty, ok := errors.AsType[*emptySelectionError](err); ok {
+		for _, offer := range u.Useful(ctx, empty.offers) {
+			err = fmt.Errorf("%w; %s, run: %s", err, offer.Purpose, offer.Command)
+		}
+	}
 	if err == nil {
 		u.queues, err = u.plan.findQueues()
 		u.plan.boundLifetimes()
@@ -144,6 +153,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err != nil {
 		return planned, err
 	}
+	u.reportTrimmed(ctx)
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
 	planned = u.tally.report
