@@ -111,6 +111,9 @@ type Allowance struct {
 // left returns the bytes that are left. The floors can make them negative.
 func (a *Allowance) left() int64 { return max(Size, a.free/wasteShare) - a.wasted }
 
+// isOverdrawn reports whether the floors have taken a second allowance.
+func (a *Allowance) isOverdrawn() bool { return a.left() <= -Size }
+
 // IsSpent reports whether a source must stay out of the log.
 func (a *Allowance) IsSpent(from Source, free Space) bool {
 	limit := max(a.left(), floor)

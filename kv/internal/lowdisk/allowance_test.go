@@ -176,3 +176,19 @@ func TestADebtBesideProgressGetsMoreOfALargeDisk(t *testing.T) {
 		require.InDelta(t, want, a.wasted, 10_000)
 	}
 }
+
+func TestTheWasteOfOthersLeavesWorkersTheirDebts(t *testing.T) {
+	var a Allowance
+	a.Charge(Source{Name: "expire", Effect: Postpones}, Size)
+	lock, consumer := Debtor{Name: "extend"}, Debtor{Name: "xreadgroup", Keys: []Key{1}}
+	for range 5000 {
+		require.False(t, a.BarsDebtor(lock))
+		a.ChargeDebtor(lock, 200)
+	}
+	for job := range 20_000 {
+		a.ChargeDebtor(Debtor{Name: "slide", Words: uint32(job % 100)}, 10)
+		require.False(t, a.BarsDebtor(consumer))
+		a.ChargeDebtor(consumer, 200)
+		a.repay(consumer.Keys, 100)
+	}
+}

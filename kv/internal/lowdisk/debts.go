@@ -12,6 +12,8 @@ import (
 const (
 	// maxDebts bounds the table, so that the floors of its sources add up to one allowance.
 	maxDebts = Size / floor
+	// debtFloor replaces the floor until the allowance is overdrawn. Workers have debts, so the waste of others must not stop them.
+	debtFloor = Size / 4
 	// repaidWrites is the multiple of its own size that a write with progress repays. A worker may claim a job, and renew that claim.
 	repaidWrites = 3
 	// maxStrikes is the number of times that a source can be spent. It then stays so until space is free.
@@ -88,7 +90,10 @@ func (a *Allowance) ChargeDebtor(from Debtor, bytes int) {
 
 // debtLimit returns the debt at which a source is spent.
 func (a *Allowance) debtLimit(d *debt) int64 {
-	limit := max(a.left(), floor)
+	limit := max(a.left(), debtFloor)
+	if a.isOverdrawn() {
+		limit = floor
+	}
 	if d.isRepaid && d.strikes == 0 {
 		return limit
 	}
@@ -133,12 +138,18 @@ func (a *Allowance) poolSmallestDebt() {
 	a.debts = slices.DeleteFunc(a.debts, func(d *debt) bool { return d == smallest })
 }
 
-// repay divides the progress of a write among the debts on the keys that it has changed.
+// repay divides the progress of a write among the debts on the keys that it has changed. It does so again among those without keys,
+// which may be many.
 func (a *Allowance) repay(changed []Key, bytes int) {
 	isChanged := func(key Key) bool { return slices.Contains(changed, key) }
+	a.divide(bytes, func(d *debt) bool { return slices.ContainsFunc(d.Keys, isChanged) })
+	a.divide(bytes, func(d *debt) bool { return len(d.Keys) == 0 })
+}
+
+func (a *Allowance) divide(bytes int, concerns func(*debt) bool) {
 	var concerned []*debt
 	for _, d := range a.debts {
-		if d.strikes < maxStrikes && (len(d.Keys) == 0 || slices.ContainsFunc(d.Keys, isChanged)) {
+		if d.strikes < maxStrikes && concerns(d) {
 			concerned = append(concerned, d)
 		}
 	}

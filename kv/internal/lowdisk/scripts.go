@@ -120,7 +120,7 @@ func (a *Allowance) BarsIdle(c *Call) bool { return a.bars(c, Idle, Space{}) }
 // bars reports whether a script of a call is spent with some effect. That concerns only the calls that are about as large as
 // a wasteful one, so a worker's smaller results still pass. There can be thousands of scripts, so their floors end after a second allowance.
 func (a *Allowance) bars(c *Call, effect Effect, free Space) bool {
-	overdrawn := a.left() <= -Size
+	overdrawn := a.isOverdrawn()
 	return slices.ContainsFunc(c.Scripts, func(s Script) bool {
 		own, seen := a.sources[Source{s.Name, effect}]
 		switch {
