@@ -147,3 +147,19 @@ func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
 		require.Equal(t, reply != ":0\r\n", c.Closed(), "after %s: %q", delay, reply)
 	}
 }
+
+func TestAMoveAwayFromALowDiskWaitsForAMessage(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("PUBLISH news m")
+	c.greet()
+	s.disks = map[string]string{"a": "low"}
+	for s.Members().Current() == "a" {
+		s.pass(proxy.ProbeInterval)
+		c.answer("PUBLISH news m", ":1")
+		c.hears(":1")
+		c.say("PUBLISH news m")
+	}
+	_, address := c.Link()
+	require.Equal(t, s.Members().Current(), address)
+}

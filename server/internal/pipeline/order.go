@@ -97,6 +97,9 @@ func (w *Replies) catchUpBriefly() {
 	if !w.ahead || m.Node.Uptime() < time.Duration(m.lagsUntil.Load()) {
 		return
 	}
+	if _, low := m.Node.LowDisk(); low { // it may get no writes, and its proxies are about to leave
+		return
+	}
 	w.catchUp(briefCatchUp)
 	if w.ahead {
 		m.lagsUntil.Store(int64(m.Node.Uptime() + lagTime))
