@@ -38,7 +38,7 @@ func (s *Store) RefuseCircling(encoded []byte, now int64) (refusal string) {
 		a.dropMessages()
 		if a.isUndoable() {
 			cmd.LowDisk = true
-			if run := s.runDry(nil, now, a, forEffect); run.shrinks {
+			if run := s.runDry(nil, now, a, forEffect); run.drains {
 				return
 			}
 		}
@@ -83,17 +83,21 @@ func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
 		s.followSender(cmd, a)
 		return
 	}
-	isWaste := s.lowDisk.allowance.Follow(lowdisk.Write{
+	use := s.lowDisk.allowance.Follow(lowdisk.Write{
 		Bytes: cmd.Size(), Changes: s.sizeChanges,
 		Delivers: journal.Delivered, Acknowledges: journal.Acknowledged, Rewinds: journal.Rewound,
 	})
-	if isWaste && s.passesLowDisk(cmd, a) && !mustPass(cmd, a) && !s.isChargedOtherwise(cmd, a) {
-		from := s.debtorOf(cmd, a)
-		if !s.changesQueue() { // such as the renewal of a worker's lock
-			from.Keys = nil
-		}
-		s.lowDisk.allowance.ChargeDebtor(from, cmd.Size())
+	if use == lowdisk.Helps || !s.passesLowDisk(cmd, a) || mustPass(cmd, a) || s.isChargedOtherwise(cmd, a) {
+		return
 	}
+	from := s.debtorOf(cmd, a)
+	if use == lowdisk.Moves && !s.lowDisk.allowance.HasBeenSpent(from) {
+		return
+	}
+	if !s.changesQueue() { // such as the renewal of a worker's lock
+		from.Keys = nil
+	}
+	s.lowDisk.allowance.ChargeDebtor(from, cmd.Size())
 }
 
 func (s *Store) changesQueue() bool {
@@ -177,11 +181,11 @@ func (s *Store) sizeChange(c *keyspace.Change) lowdisk.Change {
 	change := lowdisk.Change{Key: hashOfKey(c.DB.Number, key)}
 	kind := c.Before.Kind()
 	if c.Existed {
-		change.Before = c.Before.Size()
+		change.Before = int64(c.Before.ValueLen()) + 1
 	}
 	if after, present := c.DB.Get(shard.Of(key), key); present {
 		kind = after.Kind()
-		change.After = after.Size()
+		change.After = int64(after.ValueLen()) + 1
 		change.EndsSooner = c.Existed && endsMuchSooner(c.Before.Expiry(), after.Expiry(), s.now())
 	}
 	change.IsStream = kind == TypeStream

@@ -116,6 +116,8 @@ func TestWritesThatCircleAreRefused(t *testing.T) {
 		"RPOPLPUSH ring_ ring_",
 		"BRPOPLPUSH ring_ ring_ 1",
 		"LMOVE jobs_ active LEFT LEFT; LMOVE active jobs_ LEFT LEFT",
+		"LMOVE jobs_ active# LEFT LEFT; LMOVE active# jobs_ LEFT RIGHT",
+		"LMOVE jobs_ first LEFT LEFT; LMOVE first second LEFT LEFT; LMOVE second jobs_ LEFT RIGHT",
 		"SMOVE left_ right a; SMOVE right left_ a",
 		"RENAME ring_ other; RENAME other ring_",
 		"RENAME step#_ step+_",
@@ -161,6 +163,51 @@ func TestWorkersThatDrainAreNeverRefused(t *testing.T) {
 			m.Store.EndLowDisk()
 			m.mustRun("RPOPLPUSH ring_ ring_", 0)
 		})
+	}
+}
+
+func TestWorkersDrainAQueueThatHasFilledOnALowDisk(t *testing.T) {
+	const (
+		fail   = "LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ dead_ LEFT RIGHT"
+		replay = "LMOVE dead_ jobs_ LEFT RIGHT"
+		finish = "LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ done_ LEFT RIGHT"
+	)
+	for name, passes := range map[string][]string{
+		"a replayed dead queue":      {fail, replay, finish},
+		"one that is replayed twice": {fail, replay, fail, replay, finish},
+		"a trickle of replayed jobs": {fail, replay + ";" + finish},
+		"a staged backlog":           {"LMOVE jobs_ staged_ LEFT LEFT", "LMOVE staged_ active_ LEFT LEFT; LMOVE active_ done_ LEFT LEFT"},
+		"a returned processing list": {"LMOVE jobs_ taken_ LEFT LEFT", "LMOVE taken_ jobs_ LEFT LEFT", finish},
+		"a retry of each job":        {fail, replay, "LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ jobs_ LEFT LEFT;" + finish},
+		"three stages": {
+			"LMOVE jobs_ active_ LEFT LEFT; LMOVE active_ second_ LEFT LEFT",
+			"LMOVE second_ active_ LEFT LEFT; LMOVE active_ third_ LEFT LEFT",
+			"LMOVE third_ active#_ LEFT LEFT; LMOVE active#_ done_ LEFT LEFT",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newLowMember(t)
+			for _, lines := range passes {
+				for round := range queuedJobs {
+					m.mustRun(lines, round)
+				}
+			}
+			require.Equal(t, ":"+strconv.Itoa(queuedJobs)+"\r\n", string(m.log(wordsOf("LLEN done_", 0)...)))
+		})
+	}
+}
+
+func TestAWholeListThatCirclesIsRefused(t *testing.T) {
+	for _, lines := range []string{
+		strings.Repeat("LMOVE ring_ other LEFT LEFT;", 3) + strings.Repeat("LMOVE other ring_ LEFT LEFT;", 2) + "LMOVE other ring_ LEFT LEFT",
+		strings.Repeat("LMOVE ring_ seen LEFT LEFT;", 3) + "RENAME seen ring_",
+		strings.Repeat("LMOVE pass#_ pass+_ LEFT LEFT;", 2) + "LMOVE pass#_ pass+_ LEFT LEFT",
+	} {
+		m := newLowMember(t)
+		m.stamps.LowDisk = false
+		m.log(wordsOf("RPUSH pass#_ a b c", 0)...)
+		m.stamps.LowDisk = true
+		m.circle(lines)
 	}
 }
 

@@ -101,7 +101,7 @@ type Allowance struct {
 	foreseen int64 // bytes that [Allowance.Admit] has charged, and that the log has not shown yet
 	sources  map[Source]record
 	debts    []*debt // the part of wasted that progress can give back
-	queues   queues
+	trails   trails
 
 	free      int64 // bytes of the log, at the last [Allowance.Measure]
 	leastKeys int64 // the least bytes of all keys that [Allowance.Measure] has seen

@@ -63,13 +63,25 @@ func (a *Allowance) HasSpentDebtors() bool {
 	return slices.ContainsFunc(a.debts, func(d *debt) bool { return d.isSpent })
 }
 
-// BarsDebtor reports whether the writes of a source must stay out of the log, unless they shrink.
+// BarsDebtor reports whether the writes of a source must stay out of the log, unless they drain: see [Allowance.Drains].
 func (a *Allowance) BarsDebtor(from Debtor) bool {
+	d := a.debtOf(from)
+	return d != nil && d.isSpent
+}
+
+// HasBeenSpent reports whether a source has been spent, and still has a debt.
+func (a *Allowance) HasBeenSpent(from Debtor) bool {
+	d := a.debtOf(from)
+	return d != nil && d.strikes > 0
+}
+
+// debtOf returns the debt by which a source is judged, or nil.
+func (a *Allowance) debtOf(from Debtor) *debt {
 	d := cmp.Or(a.ownDebt(from), a.pooledDebt(from.Name))
 	if d == nil && from.Unknown {
-		d = a.pooledDebt("")
+		return a.pooledDebt("")
 	}
-	return d != nil && d.isSpent
+	return d
 }
 
 // ChargeDebtor counts a logged write that has freed nothing.

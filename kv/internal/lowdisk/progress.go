@@ -3,20 +3,17 @@ package lowdisk
 import "iter"
 
 // A write can change keys for ever and free nothing: it rotates a list, moves a job back, or delivers a pending entry again. Workers
-// send the same commands, so no list of them helps. Two measures do, because neither can go round in a circle:
+// send the same commands, so no list of them helps. A write is waste unless it does something that cannot go round in a circle:
 //
-//  1. A write *shrinks* if the largest key whose size it changes ends up smaller. So a move from the longer list to the shorter one does,
-//     and the move back does not. Each circle has a write that does not shrink.
-//  2. A write makes *progress* if it leaves a queue smaller than it has been since the disk became low, or acknowledges entries of a stream.
+//  1. It *shrinks*: the largest key whose size it changes ends up smaller, as in a move from the longer list to the shorter one.
+//  2. It *ends* the way of some bytes: it removes them, or moves them to keys that have never passed any on, such as a list of done jobs.
+//  3. It moves bytes that are not worn yet (trails.go), or delivers new entries of a stream.
 //
-// A write that does neither is waste, and progress gives that waste back: see debts.go.
+// A write makes *progress* if it takes fresh bytes from a queue, ends the way of a job, or acknowledges entries of a stream.
+// Progress gives waste back: see debts.go.
 
-const (
-	// maxQueues bounds the table of queues. All further ones count as one.
-	maxQueues = 4096
-	// MaxKeys is the number of keys of a write that count when progress gives waste back.
-	MaxKeys = 64
-)
+// MaxKeys is the number of keys of a write that count when progress gives waste back.
+const MaxKeys = 64
 
 // Key is the hash of a key and its database.
 type Key uint32
@@ -24,7 +21,7 @@ type Key uint32
 // Change is what a write has done to one key.
 type Change struct {
 	Key           Key
-	Before, After int64 // bytes; 0: the key is absent
+	Before, After int64 // the bytes of its value, plus one; 0: the key is absent
 	IsQueue       bool  // a list, set, sorted set or stream
 	IsStream      bool
 	EndsSooner    bool // its deadline has come much closer, which counts like a smaller size
@@ -40,79 +37,111 @@ type Write struct {
 	Rewinds      bool // it has moved the position of a consumer group, or has made entries pending by force
 }
 
-// Shrinks reports whether a write with some changes shrinks.
-func Shrinks(changes iter.Seq[Change]) bool {
-	var shrunk, grown int64 // the largest size that a key has left behind, and that one has reached
+// flow sums up where the bytes of a write come from, and where they go.
+type flow struct {
+	shrunk, grown int64 // the largest size that a key has left behind, and that one has reached
+
+	takes      bool // from some key
+	takesJobs  bool // from a queue other than a stream, whose size also changes with its pending entries
+	takesFresh bool // from a queue
+	wear       int  // the highest of what it takes
+	mayReturn  bool // a key that grows is new, or passes its bytes on
+}
+
+func (f flow) shrinks() bool { return f.shrunk > f.grown }
+
+func (f flow) endsJob() bool { return f.takesJobs && !f.mayReturn }
+
+// arrivingWear returns the wear of the bytes that a key gains.
+func (f flow) arrivingWear(c Change) int {
+	switch {
+	case f.takes:
+		return f.wear + 1
+	case c.IsStream: // a claim can add pending entries again and again
+		return worn
+	default:
+		return 0
+	}
+}
+
+// flowOf returns the flow of a write that is not recorded yet.
+func (a *Allowance) flowOf(changes iter.Seq[Change]) (f flow) {
 	for c := range changes {
+		past := a.trails[c.Key]
+		if c.After < c.Before {
+			wear, someFresh := past.take(c.Before - c.After)
+			f.wear = max(f.wear, wear)
+			f.takes = true
+			f.takesJobs = f.takesJobs || c.IsQueue && !c.IsStream
+			f.takesFresh = f.takesFresh || c.IsQueue && someFresh
+		}
 		switch {
 		case c.After < c.Before || c.EndsSooner:
-			shrunk = max(shrunk, c.Before)
+			f.shrunk = max(f.shrunk, c.Before)
 		case c.After > c.Before:
-			grown = max(grown, c.After)
+			f.grown = max(f.grown, c.After)
+			f.mayReturn = f.mayReturn || c.Before == 0 || past.relays
 		}
 	}
-	return shrunk > grown
+	return f
 }
 
-// queue is the past of a queue. The table omits the zero value, so a queue that only drains takes no memory.
-type queue struct {
-	refilled int64 // bytes above its least size
-	rewinds  int
+// Drains reports whether a write with some changes shrinks, or ends the way of a job. Even a spent source may do that.
+func (a *Allowance) Drains(changes iter.Seq[Change]) bool {
+	f := a.flowOf(changes)
+	return f.shrinks() || f.endsJob()
 }
 
-// isReplayed reports whether the deliveries and acknowledgements of a stream may repeat earlier ones. An operator may rewind it once.
-func (q queue) isReplayed() bool { return q.rewinds > 1 }
-
-// queues has the past of all queues.
-type queues struct {
-	byKey  map[Key]queue
-	others queue // those that the table cannot hold
-}
-
-// follow records the change of a queue, and returns its new past. isLeast means that it has never been so small.
-func (t *queues) follow(c Change, rewinds bool) (q queue, isLeast bool) {
-	q, isListed := t.byKey[c.Key]
-	isOther := !isListed && (len(t.byKey) >= maxQueues || t.others != queue{})
-	if isOther {
-		q = t.others
-	}
-	q.refilled += c.After - c.Before
-	isLeast = q.refilled < 0
-	q.refilled = max(q.refilled, 0)
-	if rewinds && c.IsStream {
-		q.rewinds++
-	}
+// record updates the past of a key, and returns it.
+func (a *Allowance) record(c Change, f flow, rewinds bool) trail {
+	past := a.trails[c.Key]
 	switch {
-	case isOther:
-		t.others = q
-	case q == queue{}:
-		delete(t.byKey, c.Key)
-	case t.byKey == nil:
-		t.byKey = map[Key]queue{c.Key: q}
-	default:
-		t.byKey[c.Key] = q
+	case c.After < c.Before:
+		past.take(c.Before - c.After)
+		past.relays = past.relays || f.grown > 0
+	case c.After > c.Before:
+		past.put(c.After-c.Before, f.arrivingWear(c))
+		past.relays = past.relays || c.Before == 0 && f.wear >= worn
 	}
-	return q, isLeast
+	if rewinds && c.IsStream {
+		past.rewinds++
+	}
+	a.trails.store(c, past)
+	return past
 }
 
-// Follow records a logged write, and gives waste back for its progress. It returns whether the write is waste.
-func (a *Allowance) Follow(w Write) (isWaste bool) {
-	var progresses, delivers bool
+// Use is what a write is good for.
+type Use uint8
+
+// The uses.
+const (
+	Helps  Use = iota
+	Moves      // bytes that are not worn yet; that is waste only from a source that has been spent before
+	Wastes     // it frees nothing
+)
+
+// Follow records a logged write, gives waste back for its progress, and returns its use.
+func (a *Allowance) Follow(w Write) Use {
+	f := a.flowOf(w.Changes)
+	changesFreshStream := false
 	keys := make([]Key, 0, MaxKeys)
 	for c := range w.Changes {
 		if len(keys) < MaxKeys {
 			keys = append(keys, c.Key)
 		}
-		if !c.IsQueue {
-			continue
-		}
-		q, isLeast := a.queues.follow(c, w.Rewinds)
-		isFresh := c.IsStream && !q.isReplayed()
-		progresses = progresses || isLeast || isFresh && w.Acknowledges
-		delivers = delivers || isFresh && w.Delivers
+		past := a.record(c, f, w.Rewinds)
+		changesFreshStream = changesFreshStream || c.IsStream && !past.isReplayed()
 	}
+	progresses := f.takesFresh || f.endsJob() || changesFreshStream && w.Acknowledges
 	if progresses {
 		a.repay(keys, w.Bytes)
 	}
-	return len(keys) > 0 && !progresses && !delivers && !Shrinks(w.Changes)
+	switch {
+	case len(keys) == 0 || progresses || f.shrinks() || changesFreshStream && w.Delivers:
+		return Helps
+	case f.takes && f.wear < worn:
+		return Moves
+	default:
+		return Wastes
+	}
 }
