@@ -189,6 +189,31 @@ func TestALowFollowerStopsGrowthAsSoonAsItIsNeeded(t *testing.T) {
 	})
 }
 
+func TestAFollowerThatALowDiskHoldsBackPublishesAtOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		low := make([]atomic.Bool, 3)
+		g := steadyGroup(t, 3, forwarding, func(o *server.Options) {
+			o.MinFreeBytes = 100 << 20
+			small := &low[o.Index]
+			o.FS = freeSpace{vfs.OS, func() (int64, error) {
+				if small.Load() {
+					return 1 << 20, nil
+				}
+				return 1 << 40, nil
+			}}
+		})
+		follower := (g.leader() + 1) % 3
+		c := g.served(follower)
+		low[follower].Store(true)
+		time.Sleep(5 * time.Second) // for its report
+		require.Equal(t, "OK", c.do("SET k v"))
+		start := time.Now()
+		require.Equal(t, "0", c.do("PUBLISH news hello"))
+		require.True(t, time.Since(start) < time.Second/2 || bubble.Real, "it has waited for a write that it does not get")
+	})
+}
+
 // freeSpace is a file system that reports another free space.
 type freeSpace struct {
 	vfs.FS
