@@ -192,7 +192,7 @@ func TestWorkersDrainAQueueThatHasFilledOnALowDisk(t *testing.T) {
 					m.mustRun(lines, round)
 				}
 			}
-			require.Equal(t, ":"+strconv.Itoa(queuedJobs)+"\r\n", string(m.log(wordsOf("LLEN done_", 0)...)))
+			require.Equal(t, ":"+strconv.Itoa(queuedJobs)+"\r\n", m.log(wordsOf("LLEN done_", 0)...))
 		})
 	}
 }
