@@ -27,6 +27,7 @@ import (
 // nothing is evicted. A full copy is staged in a second store. Ordinary commands fill it, and no client sees
 // it. It counts toward the memory of the group, and images contain it. If both do not fit, a step discards the old
 // keys, and clients get LOADING until a copy is whole.
+// So a standby whose load is interrupted has no keys until its source sends another copy.
 
 // replicaOf is the state of REPLICAOF. replicaof_apply.go executes the commands of the source.
 type replicaOf struct {

@@ -5,6 +5,7 @@
 // pieces of that form. A small document is one entry. A large array, object or string is a block with an
 // entry for each element, so an edit rewrites one entry of bounded size, and images, undo and migration
 // need not know JSON.
+// A small document takes less memory than its text. An object with very many fields takes up to three times as much.
 //
 // All work is paid from a [Budget]. The prices follow from the entries, never from the shape of their tree.
 // They and the form belong to the log format.

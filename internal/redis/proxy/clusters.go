@@ -5,6 +5,9 @@ package proxy
 //
 // So it takes another cluster only if its own does not answer, it has never seen both run at the same time, and the other one has taken
 // the place of its own: most given addresses that were members of its own now answer with the other one.
+//
+// A restore to other addresses, or while an old member still runs, therefore needs a restart of the proxy. At its start the proxy
+// has only the given addresses to go by, so the operator should remove stale ones.
 
 // noteCluster notes what an answer from the proxy's own cluster proves about its address, and about other clusters.
 func (m *Members) noteCluster(who *member) {

@@ -6,6 +6,7 @@ import "time"
 // links go there at once. The member that they leave is well, so an old link moves only when its connection cannot notice that (ties.go).
 //
 // A login outlasts its password only on its old link. So the proxy first tries it, with a [Question].
+// A connection whose password was removed therefore stays. MONITOR shows the login and the settings of one that moves, but no probes.
 
 const (
 	defaultReturnAfter = 30 * time.Second

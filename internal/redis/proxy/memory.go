@@ -16,6 +16,9 @@ import "time"
 //
 // What counts as little shrinks with the number of connections. Thousands of them may get a large message at once, and then all wait for
 // the turn, with the rest of their bytes in the members' sockets. So the turn passes on without a pause, in the order of the requests.
+//
+// A pipeline that is sent before any reply is read needs about twice the size of its commands. At the limit, the process takes about
+// three times the limit, plus 32 KiB for each connection, or up to 96 KiB with TLS.
 
 const (
 	// allowance is the memory that each connection may always use for commands, and again for replies. With many connections it

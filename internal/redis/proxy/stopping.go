@@ -10,6 +10,10 @@ import (
 // A stopping proxy ends blocked commands, but the group may have executed one whose reply is on its way. Only a numbered pop can
 // return its job. Any other numbered command is revoked, as in a failover, and gets its reply if it has one. A command without
 // a number gets time for its reply. No blocking command begins meanwhile.
+// A job that a pop without a number takes in its last moment is lost.
+//
+// The proxy also waits for a client that is behind with its replies. [Proxy.Drain] has the times, and [Proxy.Abort] ends the rest.
+// If the group is down then, the jobs of their pops are lost.
 
 // unnumberedGrace is that time. It outlasts a wait below level 0.6, whose end shows that it has taken nothing.
 const unnumberedGrace = maxUnnumberedWait + time.Second

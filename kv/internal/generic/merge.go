@@ -16,7 +16,8 @@ import (
 const errMergeLength = "ERR the source does not have the given length"
 
 // merge implements DISKV.MERGE key source [LEFT|RIGHT] [LEN length]. It replies with the number of elements that are
-// left in the source. The key keeps its elements and its time to live.
+// left in the source. The key keeps its elements and its time to live. A list arrives at the right end, unless
+// the command has LEFT. With LEN, the command fails unless the source has that many elements.
 func merge(c *command.Call) {
 	left, length := false, int64(-1)
 	p := value.OptionsFrom(c, 3)

@@ -14,7 +14,7 @@ import (
 
 // FT.ALTER must not stop the searches of an application. So the trees and the graphs stay, and a scan adds the new fields to one
 // document after the other. Until it has passed a key, the trees and all writes see that key under its earlier definition. Only a
-// search that needs a new field waits for the scan.
+// search that needs a new field waits for the scan. A search without a field name covers all TEXT fields, including new ones.
 //
 // A further FT.ALTER sends the scan back to the first key. So the key space falls into ranges with ever older definitions:
 //

@@ -2,7 +2,9 @@
 //
 // The store does the work on the event loop, where each step delays the commands behind it. So a step takes a fraction of the
 // time for which it has itself waited, and pauses lie between the steps. Only a member that is short of memory, or has
-// nothing else to do, omits the pauses.
+// nothing else to do, omits the pauses. Writes then slow down until the gaps are closed.
+//
+// There is nothing to configure. INFO shows the work in active_defrag_running and total_active_defrag_time.
 package defrag
 
 import (

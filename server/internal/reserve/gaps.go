@@ -5,6 +5,7 @@ import "time"
 // gaps follows the free places between the objects of the heap. Only objects of the same size fit there, so the places that
 // stay empty from one collection to the next are lost memory. They first call for a defragmentation. Those that it cannot
 // close count like data, so that the member refuses writes or evicts before the system kills it.
+// The gaps of a search index are an example.
 type gaps struct {
 	suspect int64         // those that the last defragmentation could not close
 	stuck   int64         // those that the one before it could not close either, or the fewest since

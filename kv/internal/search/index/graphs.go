@@ -83,7 +83,7 @@ func (ix *Index) revised(field int, pace func(bytes int) bool) []uint64 {
 	return union(g.revised, recent)
 }
 
-// The bounds of the parameters of a graph. That of the links belongs to the log format.
+// The caps on M and EF_CONSTRUCTION of a graph. That of the links belongs to the log format.
 const maxLinks, maxConstruction = 512, 4096
 
 func linksOf(f *schema.Field) int { return min(max(f.Graph.Links, 2), maxLinks) }

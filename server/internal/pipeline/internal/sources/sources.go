@@ -7,6 +7,7 @@
 //
 // The member also keeps the last sources of its own clients, because the EVAL may be refused, or its group may leave before
 // the first call. ioredis sends no second one in either case. And it keeps the sources that it has shared, because a group may drop them.
+// A transaction that runs at the very moment of such a drop can still get NOSCRIPT, while its other commands apply.
 package sources
 
 import (
