@@ -16,6 +16,8 @@ import (
 //  1. Like any rider, a reader changes nothing that another member could notice.
 //  2. It rides only in slots after its first attempt, which has fixed its IDs. A restored store may apply older slots again.
 //  3. A ride that finds nothing, fails or exceeds a bound leaves the reader to its next attempt.
+//
+// The bounds allow about 2,000 readers for each member. Further ones wake after the slot, and miss an entry that it has removed.
 
 const (
 	// maxCaughtBytes bounds the replies of the rides between two steps, and maxCatchWork their work. The last ride may

@@ -259,6 +259,7 @@ type Pending struct {
 
 // Released reports whether XNACK has released the entry. Redis then keeps it without an owner. Here it belongs to
 // the consumer with the empty name and has the date 0, which every format and replica can express.
+// XINFO and XPENDING list it under that consumer.
 func (p Pending) Released() bool { return p.Delivered == 0 && len(p.Consumer) == 0 }
 
 // Row encodes the delivery for a table of [PendingIn].

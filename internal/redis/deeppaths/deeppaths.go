@@ -2,7 +2,7 @@
 //
 // With json-auto-create-deep-paths, Redis 8.12 creates the objects that the path of an edit lacks. It replicates the edit as
 // it was given, and a replica without the setting changes nothing, without any error. So a group logs the edits of such a
-// source under marked names.
+// source under marked names. To learn of that setting, the user of the link needs +info +config|get.
 package deeppaths
 
 import (

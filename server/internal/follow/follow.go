@@ -3,6 +3,9 @@
 // The replicated state says what to do: the address, the login and the position. The leader claims a
 // link, connects as a replica, and logs all that it receives as steps; see package upstream. It keeps
 // nothing of its own, so any later leader continues from the state.
+//
+// The Sentinels of a Redis source show the group as down, and never promote it. After their failover, a plain REPLICAOF must be
+// repeated with the new primary. A FAILOVER in Redis needs the option TO, or Redis may choose the group.
 package follow
 
 import (
