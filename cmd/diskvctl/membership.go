@@ -32,9 +32,10 @@ its majority is refused. Every command may be repeated.`,
 		Long: `Reserve a place for a new member, and wait until it has caught up and counts. If diskvd does
 not wait there yet with --await-place, print the command that starts it.
 
-diskvd --join adds itself without this command. After any change of members, give each member
-without --await-place a --join with several current addresses, in place of --peers and --index.
-It needs them to find its group after a lost disk. A former single node would start empty.`,
+After any change of members, give every member --await-place and the current addresses in --peers.
+It needs them to find its group after a lost disk. A former single node would start empty.
+
+diskvd --join adds itself without this command, and such a member needs current addresses in --join.`,
 		Example: "  diskvctl member add 10.0.0.4:7379",
 	}), g.forcing(g.waiting(&cobra.Command{
 		Use: "remove ID [ADDRESS]", Short: "Remove a member", Args: cli.Arguments(1, 2), RunE: g.changing(g.remove),

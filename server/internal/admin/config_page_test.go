@@ -74,7 +74,7 @@ func settingsPage() string {
 	}
 	page.WriteString("\n## Without effect\n\ndiskv accepts these parameters of Redis and Valkey, but [they do not apply](configuration.md#directives-that-do-not-apply).\n\n")
 	page.WriteString(listOnPage(slices.DeleteFunc(inertSettings(), func(p setting) bool { return !p.inert })))
-	page.WriteString("\nThe former flag `--read` has no effect either. `CONFIG GET read` shows `lease` while `local-reads` is on, and otherwise `quorum`.\n")
+	page.WriteString("\nThe flag `--read` has no effect either. `CONFIG GET read` shows `lease` while `local-reads` is on, and otherwise `quorum`.\n")
 	page.WriteString("\n## Refused\n\ndiskv refuses each value of these parameters that differs from what it does. The error says what to use instead.\n\n")
 	page.WriteString(listOnPage(refusedSettings()))
 	return page.String()
