@@ -23,7 +23,7 @@ import (
 
 // Each rule of undo has a story in testdata/undo. These lines are its input, and -rewrite writes the others:
 //
-//	app> SET k v            a write of the application; ops> makes mistakes, new> is a further client, and ops2> a second connection of ops
+//	app> SET k v            a write of the application; ops> makes mistakes, new> is a further client, and ops2> and ops3> further connections of ops
 //	cli> DEL k              the same on a new connection for each write, as a shell loop has; php> reads a key first
 //	app> DEL a; DEL b       a transaction, or with "script" before it a script
 //	app> 1..9 SET k# v      a loop, in which # is the number, and | separates writes
@@ -65,9 +65,9 @@ func (s *teller) connection(who string) plainConn {
 	c, lasts := s.clients[who]
 	if !lasts {
 		c = dialPlain(s.t, s.Addrs[0])
-		c.send("CLIENT SETNAME " + strings.TrimRight(who, "2>"))
+		c.send("CLIENT SETNAME " + strings.TrimRight(who, "23>"))
 	}
-	if who == "ops2>" {
+	if strings.HasPrefix(who, "ops") {
 		s.clients[who] = c
 	}
 	if who == "php>" {
@@ -163,7 +163,7 @@ func (s *teller) play(story string) string {
 		switch who {
 		case "", "#":
 			told.WriteString(line)
-		case "app>", "ops>", "ops2>", "new>", "cli>", "php>":
+		case "app>", "ops>", "ops2>", "ops3>", "new>", "cli>", "php>":
 			told.WriteString(line)
 			s.write(who, rest)
 		case "?":

@@ -19,6 +19,7 @@ type entry struct {
 	unit         *unit       // nil: the key is independent
 	queue        *jobs.Queue // nil: none
 	life         lifetime    // of a key that has expired
+	cause        shapeID     // of the write that has shortened the deadline, if the first selected write is an expiry
 	unindexed    int64       // the memory that the indexes have freed with its changes
 	drafted      int64       // the memory of the drafts that other runs have left
 	run          uint64      // the random id of this run
@@ -74,6 +75,8 @@ type observations struct {
 	mixed       bool // and of another type
 	exchanged   bool // one write has removed elements, and has also changed it in a way that no merge takes back
 	gained      bool // a selected write has done more than remove
+	unasked     bool // and has added something, or no --include has asked for it
+	altered     bool // a selected write has done more than change deadlines
 	firstGained bool // the first one has
 	dropped     bool // a selected write has removed a part of a stream that no merge returns, such as a group
 	persisted   bool // a later write has removed its deadline, and has kept its value

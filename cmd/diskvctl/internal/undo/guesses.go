@@ -21,9 +21,19 @@ type shapeCount struct {
 	id       shapeID
 	writes   int
 	first    *Write
+	addr     string   // of the client of the first one
 	families []string // of their first keys; one more than a plan names
 	flushes  bool     // so they are no work, however often they recur
 	doubtful bool     // a skipped one may be a mistake, or a selected one is by several connections, or by one that does other work
+	shared   bool     // by several connections
+	removes  bool     // one has done more than overwrite; unknown for skipped ones
+	twin     bool     // it also counts the shape that has the deleterBit; see joinTwins
+
+	// Only for the losses that a selection leaves out:
+	last           *Write
+	outside        bool // one is in a key that the selection lacks
+	amidWork       bool // their author has made harmless writes between them
+	harmlessBefore int  // see author.harmless, at the first one
 }
 
 // namedFamilies is the most families that a plan names for a shape.
@@ -37,10 +47,11 @@ func (all shapeCounts) add(v *visit) *shapeCount {
 	id := v.shape
 	count := all[id]
 	if count == nil {
-		count = &shapeCount{id: id, first: v.described()}
+		count = &shapeCount{id: id, first: v.described(), addr: v.Client.Addr}
 		all[id] = count
 	}
 	count.writes++
+	count.shared = count.shared || v.Client.Addr != count.addr
 	if count.writes > sampledKeys {
 		return count
 	}
@@ -54,16 +65,43 @@ func (all shapeCounts) add(v *visit) *shapeCount {
 	return count
 }
 
-// join adds other counts.
-func (all shapeCounts) join(other shapeCounts) {
-	for id, c := range other {
-		sum := *c
-		if known := all[id]; known != nil {
-			sum = *slices.MinFunc([]*shapeCount{known, c}, func(a, b *shapeCount) int { return a.first.origin.Compare(b.first.origin) })
-			sum.writes = known.writes + c.writes
+// join adds another count.
+func (all shapeCounts) join(c *shapeCount) {
+	sum := *c
+	if known := all[c.id]; known != nil {
+		sum = *slices.MinFunc([]*shapeCount{known, c}, func(a, b *shapeCount) int { return a.first.origin.Compare(b.first.origin) })
+		sum.writes = known.writes + c.writes
+		sum.shared = true
+		sum.outside = known.outside || c.outside
+		sum.last = known.last
+		if cmp.Or(known.last.Time.Compare(c.last.Time), known.last.origin.Compare(c.last.origin)) < 0 {
+			sum.last = c.last
 		}
-		all[id] = &sum
 	}
+	all[c.id] = &sum
+}
+
+// joinTwins counts the deletions of one connection as one shape, although it has only deleted at first, and has then done more.
+func (all shapeCounts) joinTwins() {
+	for id, early := range all {
+		late := all[id&^deleterBit]
+		if late == nil || late == early || early.shared || early.first.Client != late.first.Client {
+			continue
+		}
+		late.twin = true
+		late.writes += early.writes
+		late.first = early.first
+		late.outside = late.outside || early.outside
+		delete(all, id)
+	}
+}
+
+// ids returns the shape as a value of --skip or --include.
+func (c *shapeCount) ids() []string {
+	if c.twin {
+		return []string{c.id.String(), (c.id | deleterBit).String()}
+	}
+	return []string{c.id.String()}
 }
 
 func removedFirst(a, b history.Change) int {
@@ -102,10 +140,9 @@ func writesOf(counts []*shapeCount) (writes int) {
 }
 
 // idsOf returns some shapes as values of --skip or --include.
-func idsOf(counts []*shapeCount) []string {
-	ids := make([]string, len(counts))
-	for i, c := range counts {
-		ids[i] = c.id.String()
+func idsOf(counts []*shapeCount) (ids []string) {
+	for _, c := range counts {
+		ids = append(ids, c.ids()...)
 	}
 	return ids
 }
@@ -115,7 +152,7 @@ func listShapes(flag string, counts []*shapeCount) string {
 	const most = 8
 	var list []string
 	for _, c := range counts[:min(len(counts), most)] {
-		list = append(list, fmt.Sprintf("%v (%s %v)", c, flag, c.id))
+		list = append(list, fmt.Sprintf("%v (%s %v)", c, flag, strings.Join(c.ids(), ",")))
 	}
 	if len(counts) > most {
 		list = append(list, "and "+cli.Count(writesOf(counts[most:]), "other write"))
@@ -147,7 +184,8 @@ func (u *Undo) routineWrites() []*shapeCount {
 	searches := len(f.selected) > 1 && u.plan.selection.SeeksRemovals() && !namesWrites(u.plan.selection)
 	return slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool {
 		routine := f.routines.has(c.id) || searches && c.doubtful
-		return !routine || c.flushes || slices.Contains(f.include, c.id.String())
+		catchesOthers := c.shared && !c.removes && f.routines.has(c.id) // an application may overwrite with the same shape
+		return !routine || c.flushes || slices.Contains(f.include, c.id.String()) && !catchesOthers
 	})
 }
 

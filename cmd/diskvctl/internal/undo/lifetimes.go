@@ -18,10 +18,9 @@ import (
 
 // lifetime is what the log shows of the deadlines of a key. The zero value means that its past is unknown.
 type lifetime struct {
-	furthest int64   // Unix ms
-	shape    shapeID // of the last write that has added or shortened its deadline
-	bounded  bool    // it has had a deadline all along
-	meant    bool    // the operator skips that shape, so the key has expired rightly
+	furthest int64 // Unix ms
+	bounded  bool  // it has had a deadline all along
+	meant    bool  // the operator skips the write that has set it, so the key has expired rightly
 }
 
 // hadNone reports whether the key is known to have been without a deadline.
@@ -50,16 +49,14 @@ func (ls lifetimes) follow(v *visit, s *history.Selection, skip []string) {
 		case after == 0:
 			delete(ls, key)
 		case before == after:
-		case v.hasShape(skip) && (before == 0 || after < before):
+		case v.hasShape(skip) && isSooner(after, before):
 			ls[key] = lifetime{furthest: after, bounded: true, meant: true}
 		case before == 0:
-			ls[key] = lifetime{furthest: after, shape: v.shape, bounded: !c.Before.Exists()}
+			ls[key] = lifetime{furthest: after, bounded: !c.Before.Exists()}
 		case replacesValue(&c):
 			ls[key] = lifetime{furthest: after, bounded: true}
-		case after < before:
-			ls[key] = lifetime{furthest: max(known.furthest, before), shape: v.shape, bounded: known.bounded || !found}
 		default:
-			ls[key] = lifetime{furthest: max(known.furthest, after), shape: known.shape, bounded: known.bounded || !found}
+			ls[key] = lifetime{furthest: max(known.furthest, before, after), bounded: known.bounded || !found}
 		}
 	}
 }
@@ -72,72 +69,110 @@ func (ls lifetimes) of(v *visit, c *history.Change) lifetime {
 	return ls[groupKey{v.group, keyName{c.DB, string(c.Key)}}]
 }
 
-// shortened has the deadlines that clients have added or shortened in the range of a search for expiries. Their keys may expire after it.
+// hasOnlyCaused reports whether the selected writes of a key have only set deadlines, which all end with an expiry.
+func (e *entry) hasOnlyCaused(v *visit, c *history.Change) bool {
+	if e.altered || v.Cause != history.Expiry || c.After.Exists() && c.After.Deadline() != e.before.Deadline() {
+		return false
+	}
+	former, errFormer := fieldDeadlines(e.before)
+	present, errPresent := fieldDeadlines(c.Before)
+	for field, date := range present {
+		if date > v.Time.UnixMilli() && date != former[field] {
+			return false
+		}
+	}
+	return errFormer == nil && errPresent == nil
+}
+
+// shortened has the deadlines that clients have added or shortened in the range of a search for expiries. Their keys or fields may expire after it.
 type shortened struct {
-	keys   map[groupKey]shortening // that still have such a deadline, or have expired outside the range
-	writes shapeCounts
+	deadlines map[deadlineName]shapeID // that still run, or have passed outside the range
+	causes    map[groupKey]shapeID     // the last such write of each key, while the key exists
+	written   map[groupKey]bool        // since, so the key would be a conflict
+	writes    shapeCounts
 }
 
-// shortening has the shape of the write that has shortened a deadline.
-type shortening struct {
-	shape   shapeID
-	written bool // since, so the key would be a conflict
-}
-
-// shortens reports whether a change has added or shortened the deadline of a value.
-func shortens(c history.Change) bool {
-	before, after := deadlineOf(c.Before), deadlineOf(c.After)
-	return c.Before.Exists() && after != 0 && (before == 0 || after < before) && !replacesValue(&c)
-}
-
-func (v *visit) shortensDeadline() bool {
-	return slices.ContainsFunc(slices.Collect(v.sample), shortens)
+// deadlineName names the deadline of a key or of a field; see changedDeadlines.
+type deadlineName struct {
+	groupKey
+	field string
 }
 
 // follow records the deadlines that a write has changed, once the plan has taken it or left it out.
 func (s *shortened) follow(v *visit, selection *history.Selection, inRange bool) {
-	leftOut, counts := inRange && v.shape != 0 && !v.taken, false
+	if !v.byClient() && !v.taken {
+		return
+	}
+	leftOut := inRange && v.shape != 0 && !v.taken
 	for c := range v.OfKeys(selection) {
 		key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
-		after := deadlineOf(c.After)
-		known, found := s.keys[key]
-		switch {
-		case leftOut && shortens(c):
-			s.keys[key] = shortening{shape: v.shape}
-			counts = true
-		case !found || !v.byClient() && !v.taken:
-		case after == deadlineOf(c.Before):
-			s.keys[key] = shortening{shape: known.shape, written: true}
-		case after == 0 || v.taken || v.shape != known.shape: // a repeated mistake renews nothing
-			delete(s.keys, key)
+		cause, found := s.causes[key]
+		if !found && !leftOut {
+			continue
+		}
+		if found && v.shape != 0 && v.shape != cause {
+			s.written[key] = true
+		}
+		// The undo of the expiry of a key returns its fields with their deadlines.
+		returnsFields := v.Cause == history.Expiry && isSooner(deadlineOf(c.Before), v.Time.UnixMilli()+1)
+		for field, shortened := range changedDeadlines(&c) {
+			name := deadlineName{key, field}
+			switch {
+			case leftOut && shortened:
+				s.deadlines[name] = v.shape
+				s.causes[key] = v.shape
+				delete(s.written, key)
+				v.shortens = true
+			case field != "" && returnsFields:
+			case !c.After.Exists() || v.taken || v.shape != s.deadlines[name]: // a repeated mistake renews nothing
+				delete(s.deadlines, name)
+			}
+		}
+		if !c.After.Exists() {
+			delete(s.causes, key)
+			delete(s.written, key)
 		}
 	}
-	if counts {
+	if v.shortens {
 		s.writes.add(v)
 	}
 }
 
 // stillExpiring returns the risk of the shortened deadlines that stay. Each shape has its own command, because some are meant, as that of a lock is.
 func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
-	keys, shapes := map[shapeID]int{}, shapeCounts{}
-	for _, k := range p.shortened.keys {
-		shapes[k.shape] = p.shortened.writes[k.shape]
-		if !k.written {
-			keys[k.shape]++
+	shapes, ofFields, expiring := shapeCounts{}, map[shapeID]bool{}, map[groupKey]bool{}
+	keys := map[shapeID]map[groupKey]bool{} // those that a command may repair
+	for name, id := range p.shortened.deadlines {
+		if shapes[id] == nil {
+			shapes[id] = p.shortened.writes[id]
+			keys[id] = map[groupKey]bool{}
 		}
+		expiring[name.groupKey] = true
+		if name.field != "" {
+			ofFields[id] = true
+		}
+		if name.field != "" || !p.shortened.written[name.groupKey] {
+			keys[id][name.groupKey] = true
+		}
+	}
+	subject, remedy := "whose deadline was", "a PERSIST or a new EXPIRE"
+	if len(ofFields) > 0 {
+		subject, remedy = "in which the deadline of a field or of the key was", "--fields, an HPERSIST, a PERSIST or a new deadline"
 	}
 	counts := shapes.sorted()
 	slices.Reverse(counts)
 	for _, c := range counts {
-		if keys[c.id] == 0 || len(offers) == namedFamilies {
+		if len(keys[c.id]) == 0 || len(offers) == namedFamilies {
 			continue
 		}
-		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(keys[c.id], "key"), history.Quote([]byte(c.families[0])))
-		offers = append(offers, o.offer(purpose, p.selection, o.including(c)))
+		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(len(keys[c.id]), "key"), history.Quote([]byte(c.families[0])))
+		next := o.including(c)
+		next.Fields = next.Fields || ofFields[c.id] && !o.Overwrite && o.Into == "" // so a busy hash is no conflict
+		offers = append(offers, o.offer(purpose, p.selection, next))
 	}
-	n := len(p.shortened.keys)
-	const text = "this undo leaves out %s whose deadline was added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need a PERSIST or a new EXPIRE: %s"
-	return Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), listShapes("--include", counts))}.risking(Expiring, n), offers
+	n := len(expiring)
+	const text = "this undo leaves out %s %s added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need %s: %s"
+	return Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), subject, remedy, listShapes("--include", counts))}.risking(Expiring, n), offers
 }
 
 func deadlineOf(v kv.Value) int64 {

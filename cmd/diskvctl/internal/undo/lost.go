@@ -59,13 +59,14 @@ type edit struct {
 	vanished bool      // a collection has lost all elements, and removed does not list them
 	removed  []element // not those that have only got another value
 	gained   bool      // it has done more than remove
+	added    bool      // it has created the key or an element
 	replaced bool      // an element has got another value
 	dropped  bool      // a stream has lost a group, a consumer or a pending entry, which no merge returns
 }
 
 func editOf(c *history.Change) (e edit, _ error) {
 	if !c.Before.Exists() || !mergeable(c.Before.Type()) {
-		return edit{gained: c.After.Exists()}, nil
+		return edit{gained: c.After.Exists(), added: !c.Before.Exists()}, nil
 	}
 	t := c.Before.Type()
 	if !c.After.Exists() || c.After.Type() != t {
@@ -91,6 +92,9 @@ func editOf(c *history.Change) (e edit, _ error) {
 		} else {
 			e.dropped = true
 		}
+	}
+	for _, n := range added {
+		e.added = e.added || n > 0
 	}
 	return e, nil
 }

@@ -111,6 +111,8 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change,
 	}
 	v.gains = v.gains || edit.gained && v.byClient()
 	e.gained = e.gained || edit.gained
+	e.unasked = e.unasked || edit.gained && (edit.added || !v.included)
+	e.altered = e.altered || edit.added || len(edit.removed) > 0 || !onlyRedates(c)
 	e.dropped = e.dropped || edit.dropped
 	mayMerge := !p.copying && !p.overwriting
 	if e.fields == nil && mayMerge && hasFields(c.Before) && (edit.replaced || p.replacing) {

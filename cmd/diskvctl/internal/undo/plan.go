@@ -77,8 +77,8 @@ func newPlan(o *Options) *plan {
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}},
-		shortened: shortened{keys: map[groupKey]shortening{}, writes: shapeCounts{}},
+		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}, habits: newRoutines()},
+		shortened: shortened{deadlines: map[deadlineName]shapeID{}, written: map[groupKey]bool{}, causes: map[groupKey]shapeID{}, writes: shapeCounts{}},
 		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
@@ -89,10 +89,13 @@ type visit struct {
 	group       shard.GroupID // 0: a plain one
 	selected    bool
 	skipped     bool             // as work
+	included    bool             // only its shape selects it
+	shortens    bool             // a search for expiries has counted it in [shortened]
 	taken       bool             // the undo takes it back
 	mark        undomark.Mark    // for the present key
 	gains       bool             // a selected change does more than remove
 	earliest    history.Position // see earliestListed
+	worst       harm             // see harm
 	description *Write
 	handling    *handling // nil until a rule needs it
 	shape       shapeID   // 0 for the write of an undo
@@ -163,12 +166,12 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mark.Kind == "" {
 		v.shape = shapeOf(v)
 	}
-	if selecting && p.lifetimes != nil {
-		defer p.shortened.follow(v, p.selection, v.selected && !v.hasShape(p.work.skip))
-	}
 	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
 	if ordinary {
 		defer p.observeRemovals(v)
+	}
+	if selecting && p.lifetimes != nil { // it runs before observeRemovals
+		defer p.shortened.follow(v, p.selection, v.selected && !v.hasShape(p.work.skip))
 	}
 	mayBeRoutine := ordinary && len(p.selection.Slots) == 0
 	if mayBeRoutine {
@@ -201,7 +204,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
-	selected, touches := v.selected && (p.selection.HasKind(w) || v.hasShape(p.work.include) && (v.isLoss() || v.shortensDeadline())), false
+	ofKind := v.selected && p.selection.HasKind(w)
+	v.included = v.selected && !ofKind && v.hasShape(p.work.include) && v.harm() != harmless
+	selected, touches := ofKind || v.included, false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
 			continue
@@ -260,8 +265,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if mayBeRoutine && len(changed) > 0 {
 		count := p.work.selected.add(v)
 		a := p.authorOf(v)
-		reconnects := v.described().Client != count.first.Client // as PHP does for each request
-		count.doubtful = count.doubtful || a.works || reconnects
+		count.doubtful = count.doubtful || a.works || count.shared // PHP connects for each request
+		count.removes = count.removes || v.harm() == removing
 	}
 }
 
@@ -320,13 +325,15 @@ func (p *plan) noteArrivals(v *visit) {
 
 // add records the change of a selected write, unless its key has an earlier one. Of several expiries or evictions of a
 // whole key, the last one counts, unless a merge returns them all. So it does of several flushes of a key that no merge takes.
+// An expiry also stands for the writes that have only caused it, so it has the same undo with or without them.
 func (p *plan) add(v *visit, c *history.Change) {
 	at, e := v.eventOf(c.Key), p.keys[c.DB][string(c.Key)]
 	again := e != nil && !e.after.Exists() && !c.After.Exists() && (e.revived && !v.byClient() || p.seeksOnlyFlushes() && !isMergeable(e.before))
 	mergesBoth := again && p.merging && e.lost != nil && e.lostType == c.Before.Type()
 	hidesLoss := again && e.life.hadNone() && p.lifetimes.of(v, c).bounded // a rightful expiry of a new key
-	if again && !mergesBoth && !hidesLoss {
-		e.removedAgain = true
+	caused := e != nil && e.hasOnlyCaused(v, c)
+	if caused || again && !mergesBoth && !hidesLoss {
+		e.removedAgain = e.removedAgain || !caused
 		if at.before(e.first.moment) {
 			return
 		}
@@ -347,6 +354,9 @@ func (p *plan) add(v *visit, c *history.Change) {
 	e.before = c.Before
 	e.revived = !v.byClient()
 	e.life = p.lifetimes.of(v, c)
+	if v.Cause == history.Expiry {
+		e.cause = p.shortened.causes[groupKey{v.group, keyName{c.DB, e.key}}]
+	}
 	p.writes.tenure = min(p.writes.tenure, at.tenure)
 }
 

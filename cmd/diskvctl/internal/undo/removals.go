@@ -14,9 +14,12 @@ import (
 	"diskv/kv"
 )
 
-// The removals outside a selection show two risks. Those of a program with selected losses may be the rest of the accident,
-// as the SREM that follows each DEL of a purge. And all of them show which keys clients release by routine. After the accident
-// such a release finds nothing, so no log has it, and the undo returns a lock that nobody holds.
+// The losses outside a selection show two risks. Those of a program with selected losses may be the rest of the accident,
+// as the SREM or the EXPIRE that follows each DEL of a purge. And all removals show which keys clients release by routine. After
+// the accident such a release finds nothing, so no log has it, and the undo returns a lock that nobody holds.
+//
+// A loss is any write that does harm; see losses.go. But applications overwrite and remove all day, and an undo of that would be an
+// accident of its own. Their losses recur, between harmless writes. The plan names those last, and its command leaves them out.
 
 // seriesPause is the pause that ends a series of losses. Outside the selected range, any other write ends it too.
 const seriesPause = 10 * time.Second
@@ -25,6 +28,7 @@ const seriesPause = 10 * time.Second
 type removals struct {
 	authors  map[sender]*author
 	released map[string]bool // the families from which clients remove, or into which they move jobs
+	habits   routines        // of the whole log, because the rest of an accident also occurs outside the selection
 }
 
 // sender names an author. Without a port, it names a program.
@@ -35,42 +39,13 @@ func (s sender) program() sender { return sender{user: s.user, name: s.name, hos
 // author is a connection. A shell loop has one for each command, so for --deleters it is a program.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
-	last     *Write      // of those
+	shortens shapeCounts // its writes that a search for expiries has in [shortened]
 	lostAt   time.Time   // of its last loss; zero if the series has ended
 	taken    int         // its selected writes
 	selected bool        // the selection has a loss of it
 	inRange  bool        // it has written in the range
 	works    bool        // with a write that is no loss
-	outside  bool        // a loss is in a key that the selection lacks
-}
-
-// removes reports whether a change has removed a key or elements, other than by a pop.
-func removes(c *history.Change) bool {
-	switch {
-	case !c.Before.Exists() || c.Taken:
-		return false
-	case !c.After.Exists() || c.Named:
-		return true
-	case !mergeable(c.Before.Type()):
-		return c.Discarded
-	case !c.Discarded && c.After.Bytes() >= c.Before.Bytes():
-		return false
-	}
-	edit, err := editOf(c)
-	if c.Discarded { // a new collection may have all that the former one had
-		return err != nil || edit.vanished || edit.replaced || edit.dropped || len(edit.removed) > 0
-	}
-	return err != nil || len(edit.removed) > 0 && !edit.gained
-}
-
-// isLoss reports whether the write has removed a key or elements.
-func (v *visit) isLoss() bool {
-	for c := range v.sample {
-		if removes(&c) {
-			return true
-		}
-	}
-	return false
+	harmless int         // its writes that are no loss, or that count a new key, as a producer of BullMQ does
 }
 
 // authorOf finds or adds the author of a write.
@@ -94,7 +69,9 @@ func (p *plan) observeRemovals(v *visit) {
 	anyConnection := *p.selection
 	anyConnection.Deleters = false
 	a := p.authorOf(v)
-	inRange, loss := anyConnection.HasWrite(v.Write), v.isLoss()
+	inRange, harm := anyConnection.HasWrite(v.Write), v.harm()
+	loss := harm != harmless
+	p.removals.habits.follow(v)
 	continues := v.Time.Sub(a.lostAt) < seriesPause
 	if !continues && !a.inRange {
 		*a = author{}
@@ -105,6 +82,9 @@ func (p *plan) observeRemovals(v *visit) {
 	a.selected = a.selected || v.taken && loss
 	if v.taken {
 		a.taken++
+	}
+	if !loss || harm == overwriting && v.createsKey() {
+		a.harmless++
 	}
 	if !loss && !inRange || follows && !continues {
 		a.lostAt = time.Time{}
@@ -119,16 +99,26 @@ func (p *plan) observeRemovals(v *visit) {
 	}
 	h, err := p.work.handlingOf(v)
 	releases, _ := releasesLock(v)
-	if releases || err == nil && h.judgment != noWork { // a write that cannot be read counts as a loss
+	if releases || err == nil && h.judgment == certainWork { // a write that cannot be read counts as a loss
 		return
 	}
 	if a.leftOut == nil {
 		a.leftOut = shapeCounts{}
+		a.shortens = shapeCounts{}
 	}
-	a.leftOut.add(v)
-	a.last = v.described()
+	counts := a.leftOut
+	if v.shortens && harm == overwriting { // it has a risk of its own
+		counts = a.shortens
+	}
+	count := counts.add(v)
+	if count.writes == 1 {
+		count.harmlessBefore = a.harmless
+	}
+	count.amidWork = a.harmless > count.harmlessBefore
+	count.last = &Write{origin: v.Origin, Time: v.Time.UTC()} // a whole description is costly
+	count.removes = count.removes || harm == removing
 	for c := range v.sample {
-		a.outside = a.outside || !p.selection.HasKey(c.DB, c.Key)
+		count.outside = count.outside || !p.selection.HasKey(c.DB, c.Key)
 	}
 }
 
@@ -145,53 +135,92 @@ func (r *removals) observeReleases(v *visit) {
 	}
 }
 
-// noteLeftOut tells of the losses that the selection leaves out, although it has others of their programs. It returns the command for all.
+// isWork reports whether some losses of one author recur between its harmless writes.
+func (r *removals) isWork(c *shapeCount) bool { return c.amidWork && r.habits.has(c.id) }
+
+// blameExpiries counts a selected expiry as a loss of the client that has shortened the deadline, unless it does so by routine.
+func (p *plan) blameExpiries() {
+	causes := map[shapeID]bool{}
+	for e := range p.each {
+		causes[e.cause] = true
+	}
+	for _, a := range p.removals.authors {
+		for id, c := range a.shortens {
+			a.selected = a.selected || causes[id] && !p.removals.isWork(c)
+		}
+	}
+}
+
+// leftOutLosses returns the losses that the selection leaves out, although it has others of their programs. It divides them into
+// suspects and likely work. clients has the connections with suspects or with selected losses.
+func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string) {
+	programs := map[sender]bool{}
+	for name, a := range r.authors {
+		programs[name.program()] = programs[name.program()] || a.selected
+	}
+	suspects, work = shapeCounts{}, shapeCounts{}
+	for name, a := range r.authors {
+		if !a.inRange || !programs[name.program()] {
+			continue
+		}
+		involved := a.selected
+		for _, c := range a.leftOut {
+			isWork := r.isWork(c)
+			isRequest := !a.selected && !c.removes && r.habits.has(c.id) // PHP has a connection for each
+			switch {
+			case !a.selected && (isWork || a.works && c.outside): // a worker on the same host, whose address would select all its work
+			case isWork || isRequest:
+				work.join(c)
+			default:
+				suspects.join(c)
+				involved = true
+			}
+		}
+		if involved {
+			clients = append(clients, name.host+name.port)
+		}
+	}
+	suspects.joinTwins()
+	return suspects, work, clients
+}
+
+// noteLeftOut tells of the other losses of the selected programs. It returns the command for those that are no likely work.
 func (u *Undo) noteLeftOut() []Offer {
 	if u.Into != "" {
 		return nil
 	}
-	s, all := u.Exact(), shapeCounts{}
+	u.plan.blameExpiries()
+	suspects, work, clients := u.plan.removals.leftOutLosses()
+	counts := suspects.sorted()
+	if all := slices.Concat(counts, work.sorted()); len(all) > 0 {
+		const text = "the selection leaves out other destructive writes of the same clients; if they belong to the mistake, the undo repairs only a part: "
+		u.tally.find(Finding{Text: text + listShapes("--include", all)}.risking(Skipped, writesOf(all)))
+	}
+	if len(counts) == 0 {
+		return nil
+	}
+	s := u.Exact()
 	widens := len(s.Slots) > 0
 	if widens {
 		span := u.plan.writes.spans[u.plan.writes.last.Group]
 		s.Slots = nil
 		s.First, s.Last = span.first, span.last
 	}
-	programs := map[sender]bool{}
-	for name, a := range u.plan.removals.authors {
-		programs[name.program()] = programs[name.program()] || a.selected
-	}
-	var clients []string
-	for name, a := range u.plan.removals.authors {
-		unrelated := !a.selected && a.works && a.outside // a worker on the same host, whose address would select all its work
-		leftOut := a.leftOut != nil && a.inRange && programs[name.program()] && !unrelated
-		if a.selected || leftOut {
-			clients = append(clients, name.host+name.port)
-		}
-		if !leftOut {
-			continue
-		}
-		all.join(a.leftOut)
-		extend(s, a.last)
-		if a.outside {
+	for _, c := range counts {
+		extend(s, c.first)
+		extend(s, c.last)
+		widens = widens || !c.removes && u.plan.removals.habits.has(c.id) // other connections may work with that shape
+		if c.outside {
 			widens = true
 			s.Keys, s.Prefixes, s.DBs = nil, nil, nil
 		}
 	}
-	counts := all.sorted()
-	if len(counts) == 0 {
-		return nil
-	}
-	for _, c := range counts {
-		extend(s, c.first)
-	}
 	s.Deleters = false
-	if widens && len(clients) <= namedWrites && !slices.Contains(clients, "") {
+	expiries := u.plan.lifetimes != nil // have no client
+	if widens && !expiries && len(clients) <= namedWrites && !slices.Contains(clients, "") {
 		s.Clients = slices.Compact(slices.Sorted(slices.Values(clients)))
 	}
-	const text = "the selection leaves out other removals of the same clients; if they belong to the mistake, the undo repairs only a part: "
-	u.tally.find(Finding{Text: text + listShapes("--include", counts)}.risking(Skipped, writesOf(counts)))
-	return []Offer{u.offer("to include "+cli.Count(writesOf(counts), "other removal"), s, u.including(counts...))}
+	return []Offer{u.offer("to include "+cli.Count(writesOf(counts), "other write"), s, u.including(counts...))}
 }
 
 // extend widens the range of a selection to a write.

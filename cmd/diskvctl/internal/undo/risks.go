@@ -11,7 +11,7 @@ import (
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
 	for _, e := range u.pending { // the undo of an expiry takes back the write that has set the deadline
-		if id := e.life.shape; u.plan.shortened.writes[id] != nil {
+		if id := e.cause; u.plan.shortened.writes[id] != nil {
 			u.plan.work.selected[id] = u.plan.shortened.writes[id]
 		}
 	}
@@ -59,7 +59,7 @@ func (e *entry) returningContent() (hashes []uint64, _ error) {
 // the pushes in an open range. The key is then no conflict.
 func (u *Undo) noteUndoneAdditions(e *entry) {
 	seeksLosses := u.Merge || len(u.plan.selection.Kinds) > 0
-	if !seeksLosses || e.merges || e.copies || !e.gained || !e.now.Exists() || e.isOnlyRenamed() {
+	if !seeksLosses || e.merges || e.copies || !e.unasked || !e.now.Exists() || e.isOnlyRenamed() {
 		return
 	}
 	if u.Merge && e.shrank && len(u.plan.selection.Kinds) == 0 {

@@ -116,11 +116,16 @@ func (r *routines) has(id shapeID) bool { return r.routine[id&^deleterBit] }
 
 // observe records a write of a client.
 func (r *routines) observe(v *visit) {
-	id := v.shape &^ deleterBit
 	if !v.selected {
-		r.routine[id] = true
+		r.routine[v.shape&^deleterBit] = true
 		return
 	}
+	r.follow(v)
+}
+
+// follow records whether a write repeats the earlier ones of its shape.
+func (r *routines) follow(v *visit) {
+	id := v.shape &^ deleterBit
 	r.writes++
 	so := r.courses[id]
 	if so == nil {

@@ -182,6 +182,7 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 
 // noteSelection tells what the selection leaves out.
 func (u *Undo) noteSelection() error {
+	u.plan.work.selected.joinTwins()
 	u.offers = u.noteLeftOut()
 	if risk, offers := u.plan.stillExpiring(&u.Options); risk.Count > 0 {
 		u.tally.find(risk)

@@ -145,7 +145,7 @@ func (g *graph) requireFormerKeys(run []*entry) error {
 	explain := because(say("it has the only copy of a moved value, whose former key is a conflict, has another value, or is not selected; " + adviceCopies))
 	returns := map[uint64]condition{} // values with the same former keys share one
 	addFormerKey := func(c history.Change, e *entry) error {
-		hashes, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)
+		hashes, err := departedContent(c)
 		extended := map[condition]condition{}
 		for _, hash := range slices.Compact(slices.Sorted(slices.Values(hashes))) {
 			earlier, known := returns[hash]
@@ -228,6 +228,18 @@ func contentOnlyIn(v, other kv.Value, db int, key []byte) (hashes []uint64, _ er
 		}
 	}
 	return hashes, nil
+}
+
+// departedContent returns hashes of what has left a key. A member that has only got another score is still there.
+func departedContent(c history.Change) (hashes []uint64, _ error) {
+	if !c.Before.Exists() || !c.After.Exists() || c.Before.Type() != kv.TypeZSet || c.After.Type() != kv.TypeZSet {
+		return contentOnlyIn(c.Before, c.After, c.DB, c.Key)
+	}
+	edit, err := editOf(&c)
+	for _, words := range edit.removed {
+		hashes = append(hashes, maphash.Bytes(contentSeed, words[1]))
+	}
+	return hashes, err
 }
 
 func (s stranded) add(c history.Change) error {
