@@ -113,7 +113,7 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f.BoolVar(&r.how.Fields, "fields", false, "return the replaced fields and scores that no client has written since, and keep the later writes of the others")
 	f.StringVar(&r.how.End, "end", "", "for --merge: the `end` at which consumers take from a list, left or right (default: opposite to the later pushes)")
 	f.StringVar(&r.how.Into, "into", "", "restore the former values under names with this `prefix`, and touch no existing key")
-	f.BoolVar(&r.how.Partial, "partial", false, "let writes return in part: despite a conflict on another of their keys or elements, for only the selected keys, or in several transactions; let --overwrite split a later write")
+	f.BoolVar(&r.how.Partial, "partial", false, "allow a command, transaction or script to be undone in part; the plan says where that is needed")
 	f.BoolVar(&r.how.Overwrite, "overwrite", false, "take the former value also of a key that a client has changed before the plan, and pass a gap in the log")
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.Var(&r.how.Preview, "previewed", "limit --overwrite and --force to the `state` that a plan has seen; its command has the value")

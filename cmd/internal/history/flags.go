@@ -45,7 +45,7 @@ func (f *Flags) all() []selectingFlag {
 		{"by", &f.rest.By, true, "only writes of this `user`"},
 		{"client", &f.rest.Clients, true, "only writes of the client with this `name`, address, host or HOST/NAME"},
 		{"deleted", &f.rest.Deleted, true, "only writes that removed a key with this `pattern`, with all their changes"},
-		{"kind", &f.kinds, true, "only this `kind` of change: deletion, flush, removal, expiry or eviction"},
+		{"kind", &f.kinds, true, "only this `kind` of change: deletion (DEL, UNLINK or a flush), flush, removal (any write but a pop after which a key is gone), expiry or eviction"},
 	}
 }
 

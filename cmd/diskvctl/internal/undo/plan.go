@@ -205,7 +205,11 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
 	ofKind := v.selected && p.selection.HasKind(w)
-	v.included = v.selected && !ofKind && v.hasShape(p.work.include) && v.harm() != harmless
+	v.included = v.selected && !ofKind && v.hasShape(p.work.include)
+	if v.included {
+		harm := v.harm()
+		v.included = harm != harmless
+	}
 	selected, touches := ofKind || v.included, false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
@@ -266,7 +270,10 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		count := p.work.selected.add(v)
 		a := p.authorOf(v)
 		count.doubtful = count.doubtful || a.works || count.shared // PHP connects for each request
-		count.removes = count.removes || v.harm() == removing
+		if !count.removes {
+			harm := v.harm()
+			count.removes = harm == removing
+		}
 	}
 }
 
