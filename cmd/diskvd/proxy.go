@@ -176,6 +176,7 @@ func (o *proxyOptions) serve(ctx context.Context) error {
 		o.Logger.Warn(sizing.FewFiles, "clients", most, "max clients", o.MaxClients)
 		o.MaxClients = most
 	}
+	collector.RelaxSmallHeap()
 	o.LimitHeap = collector.Limit
 	s := sidecar.New(o.Options)
 	if o.http != "" {

@@ -20,6 +20,13 @@ func TestPercent(t *testing.T) {
 	require.Equal(t, 100, percent(1000*mib, 1000*mib, ample), "only pointers")
 }
 
+func TestOnlyASmallHeapMayMoreThanDouble(t *testing.T) {
+	const mib = 1 << 20
+	for live, want := range map[int64]int{0: 400, 2 * mib: 400, 8 * mib: 200, 16 * mib: 100, 1000 * mib: 100} {
+		require.Equal(t, want, smallHeapPercent(live), live)
+	}
+}
+
 func TestGarbageGetsHalfOfAFullHeapsRoom(t *testing.T) {
 	const mib = 1 << 20
 	require.Equal(t, 10, fittingPercent(1000*mib, 1200*mib))
