@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# profile.sh FILE writes a CPU profile of a group under common loads, for go build -pgo. The group uses six ports from PORT (27379) on.
+# profile.sh FILE writes a CPU profile of a group under common loads, for go build -pgo. It uses seven ports from PORT (27379) on.
+# Some loads pass a proxy. The profile has only the members' side of these, because a proxy serves no profiles.
 set -euo pipefail
 out=$(realpath "$1")
 cd "$(dirname "$0")/../.."
 go=${GO:-go}
 port=${PORT:-27379}
 web=$((port + 3))
+proxy=$((port + 6))
 seconds=4 # of each load
 
 work=$(mktemp -d)
@@ -14,9 +16,11 @@ trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 cd "$work"
 ./diskvd dev --port "$port" --http-port "$web" --pprof >log 2>&1 &
 server=$!
+./diskvd proxy --listen "127.0.0.1:$proxy" --members "127.0.0.1:$port" >proxy.log 2>&1 &
+sidecar=$!
 sleep 3
-if ! kill -0 "$server"; then # the loads must not reach another server
-  cat log >&2
+if ! kill -0 "$server" || ! kill -0 "$sidecar"; then # the loads must not reach another server
+  cat log proxy.log >&2
   exit 1
 fi
 
@@ -29,19 +33,26 @@ record() {
   [ $status = 0 ] || [ $status = 124 ]
 }
 
-# load CLIENTS PIPELINE WORD... records a command, each time at the next member.
+# advance sets target to the port for the next load: that of the next member, unless via names another one.
 turn=0
-load() {
+via=
+advance() {
   turn=$((turn + 1))
-  record redis-benchmark -p $((port + turn % 3)) -c "$1" -P "$2" -n 100000000 -r 1000000 -q "${@:3}"
+  target=${via:-$((port + turn % 3))}
+}
+
+# load CLIENTS PIPELINE WORD... records a command.
+load() {
+  advance
+  record redis-benchmark -p "$target" -c "$1" -P "$2" -n 100000000 -r 1000000 -q "${@:3}"
 }
 
 # mixed LINE... records pipelines of one connection that repeat some commands. Each # becomes one of 1,000 numbers.
 mixed() {
   local i
   for ((i = 0; i < 1000; i++)); do printf '%s\r\n' "${@//#/$i}"; done >pipeline
-  turn=$((turn + 1))
-  record bash -c 'yes pipeline | xargs cat | redis-cli -p "$0" --pipe' $((port + turn % 3))
+  advance
+  record bash -c 'yes pipeline | xargs cat | redis-cli -p "$0" --pipe' "$target"
 }
 
 n=__rand_int__
@@ -71,11 +82,19 @@ load 32 4 EVAL "local order = cjson.decode(ARGV[1])
   order.id = redis.call('INCR', 'orders')
   redis.call('HSET', 'order:' .. order.id, 'body', cjson.encode(order))
   return redis.call('ZADD', 'open', order.id, order.id)" 0 '{"customer":"example","items":[3,5,8]}'
-mixed "SET page:# $value" "GET page:#" "GET page:1#" "GET page:2#"
-mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC
-mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC "GET page:#"
-mixed "HGETALL visit:#" "HSET visit:# seen #" "EXPIRE visit:# 3600"
-mixed "ZINCRBY board 1 player:#" "ZREVRANK board player:#" "ZREVRANGE board 0 9"
-mixed "SET page:# $value" "PUBLISH changes #"
+
+unlock="if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0"
+for via in "" "$proxy"; do
+  mixed "SET page:# $value" "GET page:#" "GET page:1#" "GET page:2#"
+  mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC
+  mixed MULTI "INCR limit:#" "EXPIRE limit:# 3600" EXEC "GET page:#"
+  mixed "HGETALL visit:#" "HSET visit:# seen #" "EXPIRE visit:# 3600"
+  mixed "ZINCRBY board 1 player:#" "ZREVRANK board player:#" "ZREVRANGE board 0 9"
+  mixed "SET page:# $value" "PUBLISH changes #"
+  mixed "SET lock:# me NX PX 60000" "EVAL \"$unlock\" 1 lock:# me"
+done
+via=$proxy
+load 64 1 SET key:$n "$value"
+load 32 32 SET key:$n "$value"
 
 "$go" tool pprof -proto -output "$out" diskvd ./*.pprof
