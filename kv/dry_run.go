@@ -47,7 +47,7 @@ type dryRun struct {
 	reply     []byte // only a trial that stands has appended one
 	retry     bool   // the trial must run again, when the state has what it waits for
 	sawChance bool   // a script has drawn random numbers, so the log may take another way
-	drains    bool   // see [lowdisk.Allowance.Drains]; only for the purpose forEffect
+	drains    bool   // see [lowdisk.Debts.Drains]; only for the purpose forEffect
 }
 
 // errNeedsLog ends a dry run. No client gets it.
@@ -132,7 +132,7 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 	}
 	s.run(c, a)
 	t.result.effect = s.dryEffect(c, cmd, a)
-	t.result.drains = t.purpose == forEffect && !c.Budget.Overdrawn() && s.lowDisk.allowance.Drains(s.sizeChanges)
+	t.result.drains = t.purpose == forEffect && !c.Budget.Overdrawn() && s.lowDisk.debts.Drains(s.sizeChanges)
 	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
 	changed := t.result.effect == dryChanges || t.result.effect == dryPostpones
 	if t.purpose != forReply || changed || a.transaction != nil && slices.ContainsFunc(a.transaction.commands, byLog) {

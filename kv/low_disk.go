@@ -36,8 +36,6 @@ func errSpent(effect lowdisk.Effect) string {
 		writes, advice = "writes that change nothing", "this one is refused"+untilFree
 	case lowdisk.Postpones:
 		writes, advice = "writes that only extend a time to live", "this one is refused"+untilFree
-	case lowdisk.Circles:
-		writes, advice = "writes that free nothing", "this one is refused until its keys drain or space is free"
 	case lowdisk.Untried:
 		writes, advice = "calls of this command", "free some space, or use another member"
 	default:
@@ -101,6 +99,7 @@ func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
 // EndLowDisk forgets the waste on a low disk.
 func (s *Store) EndLowDisk() {
 	s.lowDisk.allowance = lowdisk.Allowance{}
+	s.lowDisk.debts = lowdisk.Debts{}
 	s.lowDisk.following = false
 }
 
@@ -108,8 +107,9 @@ func (s *Store) EndLowDisk() {
 type lowDiskWatch struct {
 	logged    int64
 	allowance lowdisk.Allowance
+	debts     lowdisk.Debts
 	outcome   lowdisk.Outcome // of the present call
-	following bool            // the allowance learns of each logged write
+	following bool            // debts learns of each logged write
 }
 
 // mayBeIdle reports whether a call counts as idle after its dry run. If the outcome of a run with chance decided that, a script that writes

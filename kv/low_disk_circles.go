@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/lowdisk"
@@ -16,41 +17,55 @@ import (
 //
 // A member begins that with the first write of its own clients, and refuses only those. A refusal by the leader would take an entry of the log.
 
+const errCircles = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that free nothing have used up half of the rest: " +
+	"try again, finish other jobs, or free some space; diskvctl status names the member"
+
 // RefuseCircling returns the error for an encoded write whose source has freed nothing for too long, or "". The store follows
 // the logged writes from the first call until [Store.EndLowDisk]. The conditions of [Store.RefuseOnLowDisk] apply.
-func (s *Store) RefuseCircling(encoded []byte, now int64) (refusal string) {
+func (s *Store) RefuseCircling(encoded []byte, now int64, space LogSpace) (refusal string) {
+	debts := &s.lowDisk.debts
 	s.lowDisk.following = true
-	if !s.lowDisk.allowance.HasSpentDebtors() {
+	debts.Measure(space.ForWrites)
+	if !debts.BarsAny() {
 		return ""
 	}
 	s.examineWrite(encoded, func(cmd *Command, a *admission) {
-		if !s.isJudgedAsIdle(cmd, a) || mustPass(cmd, a) {
+		from, isBarred := s.barredDebtor(now, cmd, a)
+		if !isBarred {
 			return
 		}
-		if s.isBarredSender(now, cmd, a) {
-			refusal = errSpent(lowdisk.Circles)
-			return
+		if isProbe := debts.TakeProbe(from, time.Duration(now)); !isProbe {
+			refusal = errCircles
 		}
-		from := s.debtorOf(cmd, a)
-		if !s.lowDisk.allowance.BarsDebtor(from) {
-			return
-		}
-		a.dropMessages()
-		if a.isUndoable() {
-			cmd.LowDisk = true
-			if run := s.runDry(nil, now, a, forEffect); run.drains {
-				return
-			}
-		}
-		refusal = errSpent(lowdisk.Circles)
 	})
 	return refusal
+}
+
+// barredDebtor examines a write, and returns its source if that keeps it out of the log.
+func (s *Store) barredDebtor(now int64, cmd *Command, a *admission) (from lowdisk.Debtor, isBarred bool) {
+	if !s.isJudgedAsIdle(cmd, a) || mustPass(cmd, a) {
+		return from, false
+	}
+	if s.isBarredSender(now, cmd, a) {
+		return senderOf(s.scriptsOf(cmd, a)[0]), true
+	}
+	from = s.debtorOf(cmd, a)
+	if !s.lowDisk.debts.Bars(from) {
+		return from, false
+	}
+	a.dropMessages()
+	if !a.isUndoable() {
+		return from, true
+	}
+	cmd.LowDisk = true
+	run := s.runDry(nil, now, a, forEffect)
+	return from, !run.drains
 }
 
 // isBarredSender reports whether some scripts would only publish, and have done that for too long without any progress of workers.
 func (s *Store) isBarredSender(now int64, cmd *Command, a *admission) bool {
 	scripts := s.scriptsOf(cmd, a)
-	if len(scripts) == 0 || !s.lowDisk.allowance.BarsDebtor(senderOf(scripts[0])) {
+	if len(scripts) == 0 || !s.lowDisk.debts.Bars(senderOf(scripts[0])) {
 		return false
 	}
 	whole := *a // the dry run shortens its transaction
@@ -83,7 +98,7 @@ func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
 		s.followSender(cmd, a)
 		return
 	}
-	use := s.lowDisk.allowance.Follow(lowdisk.Write{
+	use := s.lowDisk.debts.Follow(lowdisk.Write{
 		Bytes: cmd.Size(), Changes: s.sizeChanges,
 		Delivers: journal.Delivered, Acknowledges: journal.Acknowledged, Rewinds: journal.Rewound,
 	})
@@ -91,13 +106,13 @@ func (s *Store) followOnLowDisk(cmd *Command, a *admission) {
 		return
 	}
 	from := s.debtorOf(cmd, a)
-	if use == lowdisk.Moves && !s.lowDisk.allowance.HasBeenSpent(from) {
+	if use == lowdisk.Moves && !s.lowDisk.debts.IsSpent(from) {
 		return
 	}
 	if !s.changesQueue() { // such as the renewal of a worker's lock
 		from.Keys = nil
 	}
-	s.lowDisk.allowance.ChargeDebtor(from, cmd.Size())
+	s.lowDisk.debts.Charge(from, cmd.Size())
 }
 
 func (s *Store) changesQueue() bool {
@@ -117,7 +132,7 @@ func (s *Store) followIdle(cmd *Command, a *admission) {
 		return
 	}
 	if isPaid := s.lowDisk.allowance.TakeForeseen(cmd.Size()); !isPaid {
-		s.lowDisk.allowance.ChargeDebtor(s.debtorOf(cmd, a), cmd.Size())
+		s.lowDisk.debts.Charge(s.debtorOf(cmd, a), cmd.Size())
 	}
 }
 
@@ -127,7 +142,7 @@ func (s *Store) followSender(cmd *Command, a *admission) {
 		return
 	}
 	if scripts := s.scriptsOf(cmd, a); len(scripts) > 0 {
-		s.lowDisk.allowance.ChargeDebtor(senderOf(scripts[0]), cmd.Size())
+		s.lowDisk.debts.Charge(senderOf(scripts[0]), cmd.Size())
 	}
 }
 

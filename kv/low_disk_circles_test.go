@@ -52,6 +52,11 @@ func newLowMember(t *testing.T) *lowMember {
 	return m
 }
 
+// space returns what is left of a disk with the size of the allowance. Its last MiB never ends, so that tests can drain long queues.
+func (m *lowMember) space() kv.LogSpace {
+	return kv.LogSpace{ForWrites: int64(max(allowance-m.logged, 1<<20))}
+}
+
 // wordsOf expands a command for some round. # is its number, + the next one, ~ a number that falls, and _ the padding.
 // ^ is a shorter padding, because other rules bound the large arguments of scripts. The parts of a transaction are divided by &.
 func wordsOf(line string, round int) []string {
@@ -76,7 +81,7 @@ func (m *lowMember) run(lines string, round int) (refusal string) {
 		m.Sleep(time.Millisecond)
 		words := wordsOf(line, round)
 		encoded := m.encode(words...)
-		if refusal := m.Store.RefuseCircling(encoded, m.Now); refusal != "" {
+		if refusal := m.Store.RefuseCircling(encoded, m.Now, m.space()); refusal != "" {
 			return refusal
 		}
 		if refusal := m.Store.RefuseOnLowDisk(encoded, m.Now, kv.LogSpace{ForWrites: 20 << 20, ForDeletions: 21 << 20}); refusal != "" {
@@ -154,11 +159,12 @@ func TestWorkersThatDrainAreNeverRefused(t *testing.T) {
 		t.Run(lines, func(t *testing.T) {
 			m := newLowMember(t)
 			for _, circle := range []string{"RPOPLPUSH ring_ ring_", "LMOVE ring_ ring_ LEFT RIGHT", "LMOVE ring_ ring_ RIGHT LEFT"} {
-				m.circle(circle) // leaves an eighth of the allowance
+				m.circle(circle)
 			}
 			for round := range queuedJobs - 1 {
 				m.mustRun(lines, round)
 			}
+			m.run("RPOPLPUSH ring_ ring_", 0) // may be a probe
 			require.NotEmpty(t, m.run("RPOPLPUSH ring_ ring_", 0), "progress on other keys gives nothing back")
 			m.Store.EndLowDisk()
 			m.mustRun("RPOPLPUSH ring_ ring_", 0)
@@ -224,11 +230,29 @@ func TestWorkersDrainBesideAClientThatCircles(t *testing.T) {
 			turns := 0
 			for round := range queuedJobs / 4 {
 				m.mustRun(worker, round)
-				for i := 0; i < 3 && m.run(circle, 0) == ""; i++ {
+				for i := 0; i < 20 && m.run(circle, 0) == ""; i++ {
 					turns++
 				}
 			}
-			require.Less(t, turns, 50)
+			require.Less(t, turns, 10*queuedJobs/4, "it gets only the credit of workers that claim their jobs")
+		})
+	}
+}
+
+func TestAWorkerThatHasRetriedThroughAnOutageDrains(t *testing.T) {
+	for fetch, finish := range map[string]string{
+		"XREADGROUP GROUP g stuck COUNT 1 STREAMS events_ 0": "XACK events_ g #-1",
+		"XAUTOCLAIM events_ g stuck 0 0 COUNT 1":             "XACK events_ g #-1",
+		"RPOPLPUSH jobs_ jobs_":                              "LREM jobs_ 1 #",
+	} {
+		t.Run(fetch, func(t *testing.T) {
+			m := newLowMember(t)
+			m.mustRun("XREADGROUP GROUP g stuck STREAMS events_ >", 0)
+			m.circle(fetch)
+			m.Sleep(time.Second)
+			for round := range queuedJobs {
+				m.mustRun(fetch+";"+finish, round)
+			}
 		})
 	}
 }
@@ -236,7 +260,8 @@ func TestWorkersDrainBesideAClientThatCircles(t *testing.T) {
 func TestClaimsWithinAMillisecondAreWaste(t *testing.T) {
 	m := newLowMember(t)
 	claim := wordsOf("XCLAIM events_ g stuck 0 1-1 JUSTID", 0)
-	for calls := 0; m.Store.RefuseCircling(m.encode(claim...), m.Now) == ""; calls++ {
+	for calls := 0; m.Store.RefuseCircling(m.encode(claim...), m.Now, m.space()) == ""; calls++ {
+		m.logged += len(padding)
 		require.Less(t, calls*len(padding), allowance)
 		m.log(claim...)
 	}

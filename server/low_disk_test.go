@@ -148,8 +148,14 @@ func TestAClientThatCirclesIsRefusedWhileWorkersDrain(t *testing.T) {
 		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		for i, line := range []string{"BRPOPLPUSH " + ring + " " + ring + " 1", "RPOPLPUSH " + ring + " " + ring, reread} {
 			c := g.dial(i)
+			g.free.Store(lowFree())
+			time.Sleep(3 * time.Second) // for the reports of all members
+			c.do(line)
+			g.free.Store(16<<20 + 6<<20) // the first part is for deletions
+			time.Sleep(3 * time.Second)
 			for calls := 0; !strings.HasPrefix(c.do(line), "-MISCONF "); calls++ {
 				require.Less(t, calls, 220, "member %d", i)
+				time.Sleep(20 * time.Millisecond)
 			}
 			before := number(t, leader.text("INFO diskv"), "slot_commit")
 			for range 30 {

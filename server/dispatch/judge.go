@@ -53,7 +53,7 @@ func (d *Dispatcher) refuseCircling(command []byte) (refusal string) {
 		return ""
 	}
 	now, _ := d.replica.LeaderTime()
-	return d.store.RefuseCircling(command, now)
+	return d.store.RefuseCircling(command, now, d.space.left())
 }
 
 // examinesIdle reports whether the rules for writes that change or free nothing apply to one. A nearly full disk has stricter rules.

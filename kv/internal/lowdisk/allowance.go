@@ -5,6 +5,7 @@
 // than is left. The first one thus gets half of the allowance, and no source can take the part of a modest one.
 //
 // Three needs of workers are no waste until they exceed a reserve, which no other source can touch: see [Effect.reserve].
+// Writes that change keys and free nothing may be those of a worker too, so they have [Debts] instead.
 package lowdisk
 
 import "math"
@@ -43,7 +44,6 @@ const (
 	Grows            // its script adds much, and takes no job
 	Large            // the arguments of its script exceed what it frees
 	Pending          // its script is large, and its effect is not known yet
-	Circles          // it changes keys, and frees nothing; see progress.go
 
 	Results    // its script takes a job, and adds much. All workers share this source, so one that cannot finish a job takes no other.
 	Renews     // its script renews a lock
@@ -100,8 +100,6 @@ type Allowance struct {
 	pending  int64 // bytes of the large calls that have passed, and are not charged yet
 	foreseen int64 // bytes that [Allowance.Admit] has charged, and that the log has not shown yet
 	sources  map[Source]record
-	debts    []*debt // the part of wasted that progress can give back
-	trails   trails
 
 	free      int64 // bytes of the log, at the last [Allowance.Measure]
 	leastKeys int64 // the least bytes of all keys that [Allowance.Measure] has seen

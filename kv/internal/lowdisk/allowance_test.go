@@ -162,33 +162,3 @@ func TestASpentReserveBarsNewScriptsOnlyIfTheyUseItToo(t *testing.T) {
 	}
 	require.Less(t, calls, 2000)
 }
-
-func TestADebtBesideProgressGetsMoreOfALargeDisk(t *testing.T) {
-	for progresses, want := range map[bool]int64{false: Size / 2, true: 30 << 20} {
-		var a Allowance
-		a.Measure(180<<20, 0)
-		for from := (Debtor{Name: "send"}); !a.BarsDebtor(from); {
-			if progresses {
-				a.repay(nil, 30)
-			}
-			a.ChargeDebtor(from, 2000)
-		}
-		require.InDelta(t, want, a.wasted, 10_000)
-	}
-}
-
-func TestTheWasteOfOthersLeavesWorkersTheirDebts(t *testing.T) {
-	var a Allowance
-	a.Charge(Source{Name: "expire", Effect: Postpones}, Size)
-	lock, consumer := Debtor{Name: "extend"}, Debtor{Name: "xreadgroup", Keys: []Key{1}}
-	for range 5000 {
-		require.False(t, a.BarsDebtor(lock))
-		a.ChargeDebtor(lock, 200)
-	}
-	for job := range 20_000 {
-		a.ChargeDebtor(Debtor{Name: "slide", Words: uint32(job % 100)}, 10)
-		require.False(t, a.BarsDebtor(consumer))
-		a.ChargeDebtor(consumer, 200)
-		a.repay(consumer.Keys, 100)
-	}
-}

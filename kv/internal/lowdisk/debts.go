@@ -3,23 +3,25 @@ package lowdisk
 import (
 	"cmp"
 	"slices"
+	"time"
 )
 
-// A worker that reads a pending entry again and then acknowledges it has wasted nothing. So the waste of a write that frees nothing is
-// a *debt*, which progress on the keys of that write repays. A client that circles on a busy queue would live on the progress of its
-// workers. So each time that a source is spent, it gets half as much from then on.
+// A worker whose database is down fetches the same jobs again and again, exactly as a client that circles for ever. A refusal stops
+// both, so it comes as late as possible. The waste of a write that frees nothing is a *debt*, which progress on the keys of that
+// write repays. Debts may take half of the free space, and the other half is for draining.
+//
+//  1. No source is refused before the disk has really lost half of its space. Snapshots often free the log as fast as it grows.
+//  2. A spent source lives on the credit that progress gives it.
+//  3. A worker needs a job before it can make progress. So a spent source gets a single write now and then, ever more rarely.
 
 const (
 	// maxDebts bounds the table, so that the floors of its sources add up to one allowance.
 	maxDebts = Size / floor
-	// debtFloor replaces the floor until the allowance is overdrawn. Workers have debts, so the waste of others must not stop them.
-	debtFloor = Size / 4
 	// repaidWrites is the multiple of its own size that a write with progress repays. A worker may claim a job, and renew that claim.
 	repaidWrites = 3
-	// maxStrikes is the number of times that a source can be spent. It then stays so until space is free.
-	maxStrikes = 4
-	// probationBytes is what a spent source may waste after some progress.
-	probationBytes = floor / 4
+	// The pause between the probes of a spent source is the time of its refusal by this divisor, and at least leastPause.
+	// That makes 150 probes in the first day, and 60 more in a month.
+	pauseShare, leastPause = 16, time.Second
 )
 
 // Debtor is the source of a write that frees nothing. It is finer than a [Source], because workers use the same command on other keys,
@@ -37,95 +39,121 @@ type debt struct {
 	isPooled bool // it stands for all calls with its name that have no debt of their own
 	bytes    int64
 	isSpent  bool
-	strikes  int  // how often it has been spent
-	isRepaid bool // progress has concerned it, so it may be that of a worker
+	credit   int64 // the bytes that it may waste although it is spent
+
+	refusedAt, probeAt time.Duration // the log time of its first refusal since any progress, and of its next probe; 0: none
 }
 
-// ownDebt returns the debt of a source, or nil.
-func (a *Allowance) ownDebt(of Debtor) *debt {
-	return a.findDebt(func(d *debt) bool { return !d.isPooled && d.Words == of.Words && d.Name == of.Name })
+// Debts has the waste of the writes that free nothing, since a disk became low. The zero value has none.
+type Debts struct {
+	list   []*debt
+	trails trails
+
+	free, mostFree int64 // bytes that the log may take: now, and at best since the oldest debt
 }
 
-// pooledDebt returns the debt of all other calls with a name, or nil. The empty name stands for the names that the table cannot hold.
-func (a *Allowance) pooledDebt(name string) *debt {
-	return a.findDebt(func(d *debt) bool { return d.isPooled && d.Name == name })
+// Measure takes the bytes that the log may still take.
+func (ds *Debts) Measure(free int64) {
+	ds.free = free
+	if len(ds.list) == 0 || free > ds.mostFree {
+		ds.mostFree = free
+	}
 }
 
-func (a *Allowance) findDebt(matches func(*debt) bool) *debt {
-	if i := slices.IndexFunc(a.debts, matches); i >= 0 {
-		return a.debts[i]
+func (ds *Debts) hasLostHalf() bool { return ds.free < ds.mostFree/2 }
+
+// share returns the bytes that each source may waste, however much the others have.
+func (ds *Debts) share() int64 { return max(ds.free/int64(2*len(ds.list)), floor) }
+
+// own returns the debt of a source, or nil.
+func (ds *Debts) own(of Debtor) *debt {
+	return ds.find(func(d *debt) bool { return !d.isPooled && d.Words == of.Words && d.Name == of.Name })
+}
+
+// pooled returns the debt of all other calls with a name, or nil. The empty name stands for the names that the table cannot hold.
+func (ds *Debts) pooled(name string) *debt {
+	return ds.find(func(d *debt) bool { return d.isPooled && d.Name == name })
+}
+
+func (ds *Debts) find(matches func(*debt) bool) *debt {
+	if i := slices.IndexFunc(ds.list, matches); i >= 0 {
+		return ds.list[i]
 	}
 	return nil
 }
 
-// HasSpentDebtors reports whether [Allowance.BarsDebtor] can be true.
-func (a *Allowance) HasSpentDebtors() bool {
-	return slices.ContainsFunc(a.debts, func(d *debt) bool { return d.isSpent })
-}
-
-// BarsDebtor reports whether the writes of a source must stay out of the log, unless they drain: see [Allowance.Drains].
-func (a *Allowance) BarsDebtor(from Debtor) bool {
-	d := a.debtOf(from)
-	return d != nil && d.isSpent
-}
-
-// HasBeenSpent reports whether a source has been spent, and still has a debt.
-func (a *Allowance) HasBeenSpent(from Debtor) bool {
-	d := a.debtOf(from)
-	return d != nil && d.strikes > 0
-}
-
-// debtOf returns the debt by which a source is judged, or nil.
-func (a *Allowance) debtOf(from Debtor) *debt {
-	d := cmp.Or(a.ownDebt(from), a.pooledDebt(from.Name))
+// of returns the debt by which a source is judged, or nil.
+func (ds *Debts) of(from Debtor) *debt {
+	d := cmp.Or(ds.own(from), ds.pooled(from.Name))
 	if d == nil && from.Unknown {
-		return a.pooledDebt("")
+		return ds.pooled("")
 	}
 	return d
 }
 
-// ChargeDebtor counts a logged write that has freed nothing.
-func (a *Allowance) ChargeDebtor(from Debtor, bytes int) {
-	if a.BarsDebtor(from) { // it was under way, or has come from a member that does not refuse it
+func (ds *Debts) bars(d *debt) bool {
+	return d != nil && d.isSpent && d.credit <= 0 && ds.hasLostHalf()
+}
+
+// BarsAny reports whether [Debts.Bars] can be true.
+func (ds *Debts) BarsAny() bool { return slices.ContainsFunc(ds.list, ds.bars) }
+
+// Bars reports whether the writes of a source must stay out of the log, unless they drain or are probes.
+func (ds *Debts) Bars(from Debtor) bool { return ds.bars(ds.of(from)) }
+
+// IsSpent reports whether a source has been spent, and still has a debt.
+func (ds *Debts) IsSpent(from Debtor) bool {
+	d := ds.of(from)
+	return d != nil && d.isSpent
+}
+
+// TakeProbe uses the next probe of a barred source. It returns false if none is due. now is the log time.
+func (ds *Debts) TakeProbe(from Debtor, now time.Duration) bool {
+	d := ds.of(from)
+	if now < d.probeAt {
+		return false
+	}
+	isFirstRefusal := d.probeAt == 0
+	if isFirstRefusal {
+		d.refusedAt = now
+	}
+	d.probeAt = now + max((now-d.refusedAt)/pauseShare, leastPause)
+	return !isFirstRefusal
+}
+
+// Charge counts a logged write that has freed nothing.
+func (ds *Debts) Charge(from Debtor, bytes int) {
+	if ds.Bars(from) { // it is a probe, was under way, or has come from a member that does not refuse it
 		return
 	}
-	d := a.ownDebt(from)
+	d := ds.own(from)
 	if d == nil {
-		a.poolSmallestDebt()
+		ds.poolSmallest()
 		d = &debt{Debtor: from}
-		a.debts = append(a.debts, d)
+		ds.list = append(ds.list, d)
 	}
-	wasted := int64(bytes) + framingBytes
-	a.wasted += wasted
-	a.raise(d, wasted)
+	ds.raise(d, int64(bytes)+framingBytes)
 }
 
-// debtLimit returns the debt at which a source is spent.
-func (a *Allowance) debtLimit(d *debt) int64 {
-	limit := max(a.left(), debtFloor)
-	if a.isOverdrawn() {
-		limit = floor
-	}
-	if d.isRepaid && d.strikes == 0 {
-		return limit
-	}
-	return min(limit, Circles.ceiling())
-}
-
-// raise adds to a debt.
-func (a *Allowance) raise(d *debt, bytes int64) {
+// raise adds to a debt. That spends it once it exceeds its share, and all debts exceed the free space.
+func (ds *Debts) raise(d *debt, bytes int64) {
 	d.bytes += bytes
-	if !d.isSpent && d.bytes >= a.debtLimit(d) {
-		d.isSpent = true
-		d.strikes++
+	if d.isSpent {
+		d.credit = max(d.credit-bytes, 0)
+		return
 	}
+	var owed int64
+	for _, other := range ds.list {
+		owed += other.bytes
+	}
+	d.isSpent = ds.hasLostHalf() && owed >= ds.free && d.bytes >= ds.share()
 }
 
-// poolSmallestDebt frees a place in a full table. So a client whose arguments always differ is one source too.
-func (a *Allowance) poolSmallestDebt() {
+// poolSmallest frees a place in a full table. So a client whose arguments always differ is one source too.
+func (ds *Debts) poolSmallest() {
 	var smallest *debt
 	own := 0
-	for _, d := range a.debts {
+	for _, d := range ds.list {
 		if d.isPooled {
 			continue
 		}
@@ -138,43 +166,40 @@ func (a *Allowance) poolSmallestDebt() {
 		return
 	}
 	name := smallest.Name
-	if a.pooledDebt(name) == nil && len(a.debts)-own >= maxDebts {
+	if ds.pooled(name) == nil && len(ds.list)-own >= maxDebts {
 		name = ""
 	}
-	pool := a.pooledDebt(name)
+	pool := ds.pooled(name)
 	if pool == nil {
 		pool = &debt{Debtor: Debtor{Name: name}, isPooled: true}
-		a.debts = append(a.debts, pool)
+		ds.list = append(ds.list, pool)
 	}
-	a.raise(pool, smallest.bytes)
-	a.debts = slices.DeleteFunc(a.debts, func(d *debt) bool { return d == smallest })
+	ds.list = slices.DeleteFunc(ds.list, func(d *debt) bool { return d == smallest })
+	ds.raise(pool, smallest.bytes)
 }
 
 // repay divides the progress of a write among the debts on the keys that it has changed. It does so again among those without keys,
 // which may be many.
-func (a *Allowance) repay(changed []Key, bytes int) {
+func (ds *Debts) repay(changed []Key, bytes int) {
 	isChanged := func(key Key) bool { return slices.Contains(changed, key) }
-	a.divide(bytes, func(d *debt) bool { return slices.ContainsFunc(d.Keys, isChanged) })
-	a.divide(bytes, func(d *debt) bool { return len(d.Keys) == 0 })
+	ds.divide(bytes, func(d *debt) bool { return slices.ContainsFunc(d.Keys, isChanged) })
+	ds.divide(bytes, func(d *debt) bool { return len(d.Keys) == 0 })
 }
 
-func (a *Allowance) divide(bytes int, concerns func(*debt) bool) {
+func (ds *Debts) divide(bytes int, concerns func(*debt) bool) {
 	var concerned []*debt
-	for _, d := range a.debts {
-		if d.strikes < maxStrikes && concerns(d) {
+	for _, d := range ds.list {
+		if concerns(d) {
 			concerned = append(concerned, d)
 		}
 	}
 	for _, d := range concerned {
-		repaid := repaidWrites * (int64(bytes) + framingBytes) / int64(len(concerned)) >> d.strikes
-		if d.isSpent {
-			repaid = max(d.bytes-a.debtLimit(d), 0) + probationBytes
-			d.isSpent = false
-		}
-		repaid = min(repaid, d.bytes)
-		d.isRepaid = true
+		repaid := repaidWrites * (int64(bytes) + framingBytes) / int64(len(concerned))
 		d.bytes -= repaid
-		a.wasted -= repaid
+		if d.isSpent {
+			d.credit = min(d.credit+repaid, ds.share())
+			d.probeAt = 0
+		}
 	}
-	a.debts = slices.DeleteFunc(a.debts, func(d *debt) bool { return d.bytes == 0 })
+	ds.list = slices.DeleteFunc(ds.list, func(d *debt) bool { return d.bytes <= 0 })
 }

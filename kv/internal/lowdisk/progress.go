@@ -65,9 +65,9 @@ func (f flow) arrivingWear(c Change) int {
 }
 
 // flowOf returns the flow of a write that is not recorded yet.
-func (a *Allowance) flowOf(changes iter.Seq[Change]) (f flow) {
+func (ds *Debts) flowOf(changes iter.Seq[Change]) (f flow) {
 	for c := range changes {
-		past := a.trails[c.Key]
+		past := ds.trails[c.Key]
 		if c.After < c.Before {
 			wear, someFresh := past.take(c.Before - c.After)
 			f.wear = max(f.wear, wear)
@@ -87,14 +87,14 @@ func (a *Allowance) flowOf(changes iter.Seq[Change]) (f flow) {
 }
 
 // Drains reports whether a write with some changes shrinks, or ends the way of a job. Even a spent source may do that.
-func (a *Allowance) Drains(changes iter.Seq[Change]) bool {
-	f := a.flowOf(changes)
+func (ds *Debts) Drains(changes iter.Seq[Change]) bool {
+	f := ds.flowOf(changes)
 	return f.shrinks() || f.endsJob()
 }
 
 // record updates the past of a key, and returns it.
-func (a *Allowance) record(c Change, f flow, rewinds bool) trail {
-	past := a.trails[c.Key]
+func (ds *Debts) record(c Change, f flow, rewinds bool) trail {
+	past := ds.trails[c.Key]
 	switch {
 	case c.After < c.Before:
 		past.take(c.Before - c.After)
@@ -106,7 +106,7 @@ func (a *Allowance) record(c Change, f flow, rewinds bool) trail {
 	if rewinds && c.IsStream {
 		past.rewinds++
 	}
-	a.trails.store(c, past)
+	ds.trails.store(c, past)
 	return past
 }
 
@@ -121,20 +121,20 @@ const (
 )
 
 // Follow records a logged write, gives waste back for its progress, and returns its use.
-func (a *Allowance) Follow(w Write) Use {
-	f := a.flowOf(w.Changes)
+func (ds *Debts) Follow(w Write) Use {
+	f := ds.flowOf(w.Changes)
 	changesFreshStream := false
 	keys := make([]Key, 0, MaxKeys)
 	for c := range w.Changes {
 		if len(keys) < MaxKeys {
 			keys = append(keys, c.Key)
 		}
-		past := a.record(c, f, w.Rewinds)
+		past := ds.record(c, f, w.Rewinds)
 		changesFreshStream = changesFreshStream || c.IsStream && !past.isReplayed()
 	}
 	progresses := f.takesFresh || f.endsJob() || changesFreshStream && w.Acknowledges
 	if progresses {
-		a.repay(keys, w.Bytes)
+		ds.repay(keys, w.Bytes)
 	}
 	switch {
 	case len(keys) == 0 || progresses || f.shrinks() || changesFreshStream && w.Delivers:
