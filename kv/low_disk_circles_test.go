@@ -193,6 +193,7 @@ func TestWorkersDrainAQueueThatHasFilledOnALowDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newLowMember(t)
+			m.circle("RPOPLPUSH ring_ ring_") // leaves little for other debts
 			for _, lines := range passes {
 				for round := range queuedJobs {
 					m.mustRun(lines, round)
@@ -200,6 +201,20 @@ func TestWorkersDrainAQueueThatHasFilledOnALowDisk(t *testing.T) {
 			}
 			require.Equal(t, ":"+strconv.Itoa(queuedJobs)+"\r\n", m.log(wordsOf("LLEN done_", 0)...))
 		})
+	}
+}
+
+func TestAStageMayBeFasterThanTheNextOne(t *testing.T) {
+	m := newLowMember(t)
+	m.circle("RPOPLPUSH ring_ ring_")
+	for round := range queuedJobs {
+		m.mustRun("LMOVE jobs_ staged_ LEFT LEFT", round)
+	}
+	for round := range queuedJobs {
+		m.mustRun("LMOVE staged_ first_ LEFT LEFT; LMOVE first_ second_ LEFT LEFT", round)
+		if round%10 == 9 {
+			m.mustRun("LMOVE second_ active_ LEFT LEFT; LPOP active_", round)
+		}
 	}
 }
 

@@ -56,7 +56,7 @@ var ofScripts = []mutation{
 		"kv", "TestWorkersThatDrainAreNeverRefused"},
 	{"each move of a job is waste", "kv/internal/lowdisk/progress.go",
 		"case f.takes && f.wear < worn:", "case f.takes && f.wear < worn && !MUTANT:",
-		"kv", "TestWorkersDrainAQueueThatHasFilledOnALowDisk"},
+		"kv", "TestAStageMayBeFasterThanTheNextOne"},
 	{"a client that circles lives on the progress of workers", "kv/internal/lowdisk/debts.go",
 		"d.credit = max(d.credit-bytes, 0)", "if !MUTANT { d.credit = max(d.credit-bytes, 0) }",
 		"kv", "TestWorkersDrainBesideAClientThatCircles"},
