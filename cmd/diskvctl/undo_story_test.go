@@ -200,7 +200,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{clients: map[string]plainConn{}}
-				if filepath.Base(file) == "connections.txt" {
+				if name := filepath.Base(file); name == "connections.txt" || name == "consoles.txt" {
 					s.scene = newTCPScene(t)
 				} else {
 					s.scene = newScene(t)

@@ -116,7 +116,7 @@ var ofUndo = []mutation{
 		"if !f.skips ||", "if MUTANT || !f.skips ||",
 		"cmd/diskvctl", "TestUndoStories"},
 	{"a plan hides that selected writes are routine", undoPackage + "/guesses.go",
-		"if len(u.pending) == 0 ||", "if MUTANT || len(u.pending) == 0 ||",
+		"if len(u.pending) == 0 {", "if MUTANT || len(u.pending) == 0 {",
 		"cmd/diskvctl", "TestUndoStories"},
 	{"a plan hides a skipped cleanup", undoPackage + "/guesses.go",
 		"if c.doubtful {", "if c.doubtful && !MUTANT {",

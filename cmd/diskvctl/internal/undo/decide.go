@@ -104,6 +104,9 @@ func (u *Undo) report(e *entry) {
 	switch e.outcome {
 	case conflicts:
 		u.adviseOnQueue(e)
+		if e.isReplacedQueue() {
+			u.onlyCopied = append(u.onlyCopied, e)
+		}
 		u.leavesLoss = u.leavesLoss || e.solvable || e.isStillAbsent()
 		u.tally.find(e.conflict().on(e, Conflict))
 		return

@@ -82,7 +82,7 @@ type observations struct {
 	persisted   bool // a later write has removed its deadline, and has kept its value
 	redated     bool // a later write has given it a deadline, and has kept its value
 	previewed   bool // it has a later write that the preview of the command has seen
-	cleared     bool // a later write has deleted it
+	cleared     bool // a later write has deleted it, even if it has then filled it again
 	stubbed     bool // it was a job of BullMQ, and a later write has created it without its data
 }
 

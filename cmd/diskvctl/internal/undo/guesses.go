@@ -32,6 +32,7 @@ type shapeCount struct {
 	// Only for the losses that a selection leaves out:
 	last           *Write
 	outside        bool // one is in a key that the selection lacks
+	distant        bool // one does not adjoin the selected range
 	amidWork       bool // their author has made harmless writes between them
 	harmlessBefore int  // see author.harmless, at the first one
 }
@@ -73,6 +74,7 @@ func (all shapeCounts) join(c *shapeCount) {
 		sum.writes = known.writes + c.writes
 		sum.shared = true
 		sum.outside = known.outside || c.outside
+		sum.distant = known.distant || c.distant
 		sum.last = known.last
 		if cmp.Or(known.last.Time.Compare(c.last.Time), known.last.origin.Compare(c.last.origin)) < 0 {
 			sum.last = c.last
@@ -92,6 +94,7 @@ func (all shapeCounts) joinTwins() {
 		late.writes += early.writes
 		late.first = early.first
 		late.outside = late.outside || early.outside
+		late.distant = late.distant || early.distant
 		delete(all, id)
 	}
 }
@@ -174,16 +177,18 @@ func shapeRisks(risk Risk, text, flag string, counts []*shapeCount) (risks []Fin
 	return risks
 }
 
-// routineWrites returns the selected writes that are routine. An operator who has named the author of one shape has left no doubt.
+// routineWrites returns the selected writes that are routine. An operator who has named the author of one shape has left no doubt,
+// unless that name stands for several connections, or for one that does other work.
 // If a search finds several shapes, those of an application count too: it releases a lock only once, and logs each session out only once.
 func (u *Undo) routineWrites() []*shapeCount {
 	f := &u.plan.work
-	if len(u.pending) == 0 || len(f.selected) == 1 && namesWrites(u.plan.selection) {
+	if len(u.pending) == 0 {
 		return nil
 	}
+	named := len(f.selected) == 1 && namesWrites(u.plan.selection)
 	searches := len(f.selected) > 1 && u.plan.selection.SeeksRemovals() && !namesWrites(u.plan.selection)
 	return slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool {
-		routine := f.routines.has(c.id) || searches && c.doubtful
+		routine := f.routines.has(c.id) && (!named || c.doubtful) || searches && c.doubtful
 		catchesOthers := c.shared && !c.removes && f.routines.has(c.id) // an application may overwrite with the same shape
 		return !routine || c.flushes || slices.Contains(f.include, c.id.String()) && !catchesOthers
 	})
@@ -191,7 +196,7 @@ func (u *Undo) routineWrites() []*shapeCount {
 
 // noteRoutine tells of the selected writes that may be work.
 func (u *Undo) noteRoutine() {
-	const text = "these selected writes recur like routine work; if they are no mistake, jobs run again, locks return or updates are lost"
+	const text = "these selected writes recur like routine work; if they are no mistake, jobs run again, locks or sessions return, or updates are lost"
 	for _, risk := range shapeRisks(Routine, text, "--skip", u.routineWrites()) {
 		u.tally.find(risk)
 	}

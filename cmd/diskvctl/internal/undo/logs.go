@@ -311,6 +311,8 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 	hint := "diskvlog history lists the writes"
 	if len(l.plan.selection.Kinds) == 0 {
 		hint += ", and only --kind selects an expiry or an eviction"
+	} else if l.plan.selection.SeeksRemovals() {
+		hint += ", and for removed elements, as by ZREM or LREM, leave out --kind"
 	}
 	explanation := l.plan.undos.remark()
 	var offers []Offer

@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"slices"
+
 	"diskv/cmd/internal/history"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
@@ -25,12 +27,16 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 	}
 	isFirst := at.moment == e.first.moment
 	s := step{moment: at.moment, selected: selected, foreign: v.byClient() && !selected, deleted: c.Deleted}
+	if v.replacesMembers(c) {
+		s.deleted = true
+		s.rebuilt = len(v.commands()) > 1 || slices.ContainsFunc(v.commands(), isScript)
+	}
 	if v.mark.Kind == undomark.Merge {
 		s.unfinished = v.leavesMergeUnfinished(e)
 	}
 	if s.foreign && !v.undoes(e.first.Slot) {
 		e.observeDeadline(v, c)
-		e.cleared = e.cleared || c.Deleted
+		e.cleared = e.cleared || c.Deleted || s.rebuilt
 		p.noteLate(e, v.described, p.preview.missesSlot(v.group, v.Slot))
 	}
 	if s.foreign && v.mark.Kind == "" {
@@ -55,6 +61,18 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.trail.add(v, s, c)
 	}
 	return p.observeElements(v, at, e, c, selected)
+}
+
+// replacesMembers reports whether a change has put a new hash, set or sorted set in the place of one, as DEL with SADD does in a
+// transaction. A sorted set may only be trimmed, and the log does not show what a script has called.
+func (v *visit) replacesMembers(c *history.Change) bool {
+	if !c.Discarded || !c.Before.Exists() || !c.After.Exists() {
+		return false
+	}
+	if t := c.Before.Type(); t != kv.TypeZSet {
+		return t == kv.TypeHash || t == kv.TypeSet
+	}
+	return !slices.ContainsFunc(v.commands(), isTrim) && !slices.ContainsFunc(v.commands(), isScript)
 }
 
 // observeElements records what a change has done to the elements of a collection.

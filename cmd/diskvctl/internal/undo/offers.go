@@ -246,6 +246,7 @@ func (u *Undo) Offers(applies bool) (all []Offer) {
 	}
 	all = append(all, u.plan.offerSkipped(&u.Options)...)
 	all = append(all, u.offers...)
+	all = append(all, u.offerCopies()...)
 	if u.Merge && u.Force {
 		return all
 	}
@@ -263,6 +264,26 @@ func (u *Undo) Offers(applies bool) (all []Offer) {
 		all = append(all, u.offer(fmt.Sprint("for the copy of ", cli.Count(len(prefixes[db]), "queue")), s, Options{Into: "old:"}))
 	}
 	return all
+}
+
+// isReplacedQueue reports whether a conflict has lost jobs that no merge returns, because a write such as RENAME has put others in their place.
+func (e *entry) isReplacedQueue() bool {
+	return holdsJobs(e.before) && e.shrank && e.gained && e.unit != nil && e.queue == nil && e.why.format == adviceInto
+}
+
+// offerCopies returns the command that copies the replaced queues, if there are any.
+func (u *Undo) offerCopies() []Offer {
+	if len(u.onlyCopied) == 0 {
+		return nil
+	}
+	s := u.Exact()
+	if len(u.onlyCopied) <= namedWrites {
+		s.Keys, s.Prefixes = nil, nil
+		for _, e := range u.onlyCopied {
+			s.Keys = append(s.Keys, e.key)
+		}
+	}
+	return []Offer{u.offer("for the copy of "+cli.Count(len(u.onlyCopied), "queue"), s, Options{Into: "old:"})}
 }
 
 // HasWrites reports whether Apply would write a key, an index or a function library. Call it after Plan.

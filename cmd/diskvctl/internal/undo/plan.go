@@ -58,6 +58,7 @@ type plan struct {
 	sweeps      []sweep
 	derivations derivations
 	returns     returns
+	newJobs     newJobs
 	prefix      string         // that Into has added to the keys
 	joints      []*jointWrite  // only for an overwrite
 	restores    map[place]bool // the writes of undos that follow the shown plan
@@ -77,8 +78,9 @@ func newPlan(o *Options) *plan {
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}, habits: newRoutines()},
+		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}, undone: map[place]bool{}, habits: newRoutines()},
 		shortened: shortened{deadlines: map[deadlineName]shapeID{}, written: map[groupKey]bool{}, causes: map[groupKey]shapeID{}, writes: shapeCounts{}},
+		newJobs:   newJobs{byElement: map[uint64][]*addition{}},
 		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
@@ -169,6 +171,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
 	if ordinary {
 		defer p.observeRemovals(v)
+	} else if selecting {
+		p.removals.observeUndo(group, mark)
 	}
 	if selecting && p.lifetimes != nil { // it runs before observeRemovals
 		defer p.shortened.follow(v, p.selection, v.selected && !v.hasShape(p.work.skip))
@@ -234,6 +238,9 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		e.divides = e.divides && v.mark.Kind == ""
 	}
 	p.noteTransient(v, mark)
+	if mark.Kind == "" && v.byClient() && !p.shown && !p.copying {
+		p.err = cmp.Or(p.err, p.newJobs.observe(v, selected))
+	}
 	if !selected {
 		p.derivations.noteTakings(v, mark)
 	}
@@ -449,6 +456,7 @@ func (p *plan) forgetObservations() {
 	}
 	p.joints = nil
 	clear(p.derivations.taken)
+	clear(p.newJobs.byElement)
 }
 
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has

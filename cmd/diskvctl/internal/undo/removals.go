@@ -11,7 +11,9 @@ import (
 	"diskv/cmd/diskvctl/internal/undo/internal/family"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
+	"diskv/internal/state/undomark"
 	"diskv/kv"
+	"diskv/shard"
 )
 
 // The losses outside a selection show two risks. Those of a program with selected losses may be the rest of the accident,
@@ -28,6 +30,7 @@ const seriesPause = 10 * time.Second
 type removals struct {
 	authors  map[sender]*author
 	released map[string]bool // the families from which clients remove, or into which they move jobs
+	undone   map[place]bool  // the writes that the mark of an undo lists
 	habits   routines        // of the whole log, because the rest of an accident also occurs outside the selection
 }
 
@@ -39,6 +42,7 @@ func (s sender) program() sender { return sender{user: s.user, name: s.name, hos
 // author is a connection. A shell loop has one for each command, so for --deleters it is a program.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
+	all      shapeCounts // its losses in the whole log, if the log tells it from other connections
 	shortens shapeCounts // its writes that a search for expiries has in [shortened]
 	lostAt   time.Time   // of its last loss; zero if the series has ended
 	taken    int         // its selected writes
@@ -74,7 +78,8 @@ func (p *plan) observeRemovals(v *visit) {
 	p.removals.habits.follow(v)
 	continues := v.Time.Sub(a.lostAt) < seriesPause
 	if !continues && !a.inRange {
-		*a = author{}
+		a.leftOut = nil
+		a.shortens = nil
 	}
 	follows := a.inRange && !inRange
 	a.inRange = a.inRange || inRange
@@ -86,15 +91,14 @@ func (p *plan) observeRemovals(v *visit) {
 	if !loss || harm == overwriting && v.createsKey() {
 		a.harmless++
 	}
-	if !loss && !inRange || follows && !continues {
+	adjoins := !follows || continues
+	switch {
+	case !loss && !inRange || !adjoins:
 		a.lostAt = time.Time{}
-		return
+	case loss:
+		a.lostAt = v.Time
 	}
-	if !loss {
-		return
-	}
-	a.lostAt = v.Time
-	if v.taken || v.skipped || v.hasShape(p.work.skip) {
+	if !loss || v.taken || v.skipped || v.hasShape(p.work.skip) {
 		return
 	}
 	h, err := p.work.handlingOf(v)
@@ -102,24 +106,49 @@ func (p *plan) observeRemovals(v *visit) {
 	if releases || err == nil && h.judgment == certainWork { // a write that cannot be read counts as a loss
 		return
 	}
-	if a.leftOut == nil {
-		a.leftOut = shapeCounts{}
-		a.shortens = shapeCounts{}
+	hasOwnRisk := v.shortens && harm == overwriting
+	switch {
+	case adjoins && hasOwnRisk:
+		p.countLoss(v, a, &a.shortens)
+	case adjoins:
+		p.countLoss(v, a, &a.leftOut)
 	}
-	counts := a.leftOut
-	if v.shortens && harm == overwriting { // it has a risk of its own
-		counts = a.shortens
+	if !hasOwnRisk && isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters) {
+		p.countLoss(v, a, &a.all)
 	}
+}
+
+// countLoss adds a write to some counts of its author.
+func (p *plan) countLoss(v *visit, a *author, counts *shapeCounts) {
+	if *counts == nil {
+		*counts = shapeCounts{}
+	}
+	harm := v.harm()
 	count := counts.add(v)
 	if count.writes == 1 {
 		count.harmlessBefore = a.harmless
 	}
 	count.amidWork = a.harmless > count.harmlessBefore
-	count.last = &Write{origin: v.Origin, Time: v.Time.UTC()} // a whole description is costly
+	count.last = &Write{Group: v.group, origin: v.Origin, Time: v.Time.UTC()} // a whole description is costly
 	count.removes = count.removes || harm == removing
 	for c := range v.sample {
 		count.outside = count.outside || !p.selection.HasKey(c.DB, c.Key)
 	}
+}
+
+// observeUndo records the writes that an undo has taken back. The mark may be empty.
+func (r *removals) observeUndo(group shard.GroupID, mark undomark.Mark) {
+	if mark.Kind == undomark.Into {
+		return
+	}
+	for _, write := range mark.Writes {
+		r.undone[place{group, write}] = true
+	}
+}
+
+// isUndone reports whether undos have taken back the first and the last of some losses.
+func (r *removals) isUndone(c *shapeCount) bool {
+	return r.undone[place{c.first.Group, c.first.Slot}] && r.undone[place{c.last.Group, c.last.origin.String()}]
 }
 
 // observeReleases records the families in which a write has removed something, or has reserved a job.
@@ -151,6 +180,25 @@ func (p *plan) blameExpiries() {
 	}
 }
 
+// lossesOf returns the losses of an author that may belong to the mistake. A person at a console pauses for minutes, and does
+// other things in between. So for a selected connection those are all that the log has, unless they are routine or undone.
+func (r *removals) lossesOf(a *author) shapeCounts {
+	if !a.selected {
+		return a.leftOut
+	}
+	losses := shapeCounts{}
+	maps.Copy(losses, a.leftOut)
+	for id, c := range a.all {
+		routine := r.isWork(c) || !c.removes && r.habits.has(id)
+		if routine || r.isUndone(c) {
+			continue
+		}
+		c.distant = losses[id] == nil || losses[id].writes < c.writes
+		losses[id] = c
+	}
+	return losses
+}
+
 // leftOutLosses returns the losses that the selection leaves out, although it has others of their programs. It divides them into
 // suspects and likely work. clients has the connections with suspects or with selected losses.
 func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string) {
@@ -164,7 +212,7 @@ func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string
 			continue
 		}
 		involved := a.selected
-		for _, c := range a.leftOut {
+		for _, c := range r.lossesOf(a) {
 			isWork := r.isWork(c)
 			isRequest := !a.selected && !c.removes && r.habits.has(c.id) // PHP has a connection for each
 			switch {
@@ -210,6 +258,7 @@ func (u *Undo) noteLeftOut() []Offer {
 		extend(s, c.first)
 		extend(s, c.last)
 		widens = widens || !c.removes && u.plan.removals.habits.has(c.id) // other connections may work with that shape
+		widens = widens || c.distant                                      // and may have deleted other keys in that time
 		if c.outside {
 			widens = true
 			s.Keys, s.Prefixes, s.DBs = nil, nil, nil

@@ -28,7 +28,7 @@ func (u *Undo) noteRisks() error {
 			}
 		}
 	}
-	return nil
+	return u.noteDoubles()
 }
 
 // noteEarlierValues tells of a key whose last removal hides earlier ones.

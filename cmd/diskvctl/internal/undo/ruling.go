@@ -104,7 +104,7 @@ func (u *Undo) judge(e *entry) error {
 		e.ruling = ruling{outcome: expires, why: say("%s, so it keeps what a client has written since", e.expiry())}
 		return nil
 	case !u.Overwrite:
-		return u.judgeConflict(e, since.first)
+		return u.judgeConflict(e, &st, since.first)
 	case e.late != nil:
 		e.leave(u.adviceForLateWrite())
 		e.changedIn = e.late

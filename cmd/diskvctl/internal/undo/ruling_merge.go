@@ -9,9 +9,9 @@ import (
 )
 
 // judgeConflict judges a key that a client has changed since: it gets its former fields, merges, or stays.
-func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
+func (u *Undo) judgeConflict(e *entry, st *standing, changedIn *Write) error {
 	if e.fields == nil || e.unseen != nil || changedIn.Slot == "" || e.mixed || e.expired {
-		return u.judgeLosses(e, changedIn)
+		return u.judgeLosses(e, st, changedIn)
 	}
 	fields, err := e.planFields()
 	if err != nil {
@@ -27,7 +27,7 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 		e.outcome = isDone
 		return nil
 	}
-	err = u.judgeLosses(e, changedIn)
+	err = u.judgeLosses(e, st, changedIn)
 	if e.outcome == conflicts {
 		e.why = advice.and(e.why)
 	} else if !advice.isEmpty() && !e.listed {
@@ -37,7 +37,7 @@ func (u *Undo) judgeConflict(e *entry, changedIn *Write) error {
 }
 
 // judgeLosses is judgeConflict for a key that gets no former fields.
-func (u *Undo) judgeLosses(e *entry, changedIn *Write) error {
+func (u *Undo) judgeLosses(e *entry, st *standing, changedIn *Write) error {
 	switch {
 	case !e.before.Exists() && !e.shrank:
 		e.leave(say("--overwrite deletes it"))
@@ -48,6 +48,8 @@ func (u *Undo) judgeLosses(e *entry, changedIn *Write) error {
 		e.leave(u.adviceForQueue(e.queue))
 	case !e.mayMerge() || changedIn.Slot == "":
 		e.leave(say(adviceInto))
+	case !needsDraft(e.lostType) && st.isRebuilt():
+		e.leave(say("a transaction or script has replaced it since, so its lost elements stay away; " + adviceInto))
 	case e.exchanged && !u.Partial:
 		e.leaveForNow(say("a write has both removed elements and changed others, and is undone whole or not at all; --merge --partial returns only the lost elements, and " + adviceInto))
 	case !u.Merge:
@@ -184,13 +186,24 @@ func (u *Undo) noteMerge(e *entry) error {
 	if e.lostType == kv.TypeStream {
 		return e.noteGroups(&st)
 	}
+	deletions := st.laterDeletions()
 	if e.lostType != kv.TypeList {
+		e.noteRevived(deletions)
 		return nil
 	}
-	if w := st.laterDeletion(); w != nil && e.cleared {
-		e.note(Note, "it was deleted again in %v; if that was a mistake too, undo it first, or its elements will return ahead of these", w)
+	if len(deletions) > 0 && e.cleared {
+		e.note(Note, "it was deleted again in %v; if that was a mistake too, undo it first, or its elements will return ahead of these", deletions[0].write)
 	}
 	return e.noteOvertaking()
+}
+
+// noteRevived notes the merge of a hash, set or sorted set that clients have begun anew since.
+func (e *entry) noteRevived(deletions []*step) {
+	if len(deletions) == 0 {
+		return
+	}
+	n := len(e.lost.elements)
+	e.noteRisk(Released, n, "it was deleted or replaced in %v, and gets back %s that this write would have removed too", deletions[0].write, cli.Count(n, "element"))
 }
 
 // noteOvertaking notes a list whose lost elements were not the next ones for its consumers.

@@ -41,7 +41,8 @@ type step struct {
 	selected bool
 	foreign  bool // a client has made it outside the selection
 	gained   bool // it is selected, and has done more than remove
-	deleted  bool // see [history.Change]
+	deleted  bool // it has deleted the key, or has replaced all its members
+	rebuilt  bool // a transaction or script has replaced them
 	// unfinished means that it is a step of a merge, and not the last one.
 	unfinished bool
 }
@@ -68,7 +69,7 @@ func (t *trail) add(v *visit, s step, c *history.Change) {
 	if v.isUndo() {
 		s.undo = &undoStep{Mark: v.mark, earliest: v.earliestListed(), result: c.After}
 	}
-	detailed := len(*t) < detailedSteps || s.undo != nil || c.Deleted
+	detailed := len(*t) < detailedSteps || s.undo != nil || s.deleted
 	if !detailed && s.foreign {
 		if last := &(*t)[len(*t)-1]; last.foreign && last.former == nil && last.tenure == s.tenure {
 			last.writes += s.writes
@@ -273,8 +274,8 @@ func (st *standing) hasUnfinishedMerge() bool {
 	return false
 }
 
-// laterDeletion returns a deletion outside the selection whose elements no merge has returned, or nil.
-func (st *standing) laterDeletion() *Write {
+// laterDeletions returns the deletions outside the selection whose elements no merge has returned, the newest first.
+func (st *standing) laterDeletions() (deletions []*step) {
 	var merges []*undoStep
 	for _, s := range slices.Backward(st.steps) {
 		if s.undo != nil {
@@ -282,10 +283,15 @@ func (st *standing) laterDeletion() *Write {
 			continue
 		}
 		if s.foreign && s.deleted && !slices.ContainsFunc(merges, func(m *undoStep) bool { return m.Lists(undomark.Merge, s.String()) }) {
-			return s.write
+			deletions = append(deletions, s)
 		}
 	}
-	return nil
+	return deletions
+}
+
+// isRebuilt reports whether a transaction or script outside the selection has replaced all members.
+func (st *standing) isRebuilt() bool {
+	return slices.ContainsFunc(st.laterDeletions(), func(s *step) bool { return s.rebuilt })
 }
 
 // outstanding returns the first selected write that is still to take back, or nil. merged has the result of that method.

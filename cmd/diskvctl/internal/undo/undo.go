@@ -26,6 +26,7 @@
 //  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
 //  14. A search for losses selects no work of a worker. See work.go.
 //  15. The plan counts each write that it skips, and each selected one that is routine. See shapes.go, guesses.go and removals.go.
+//  16. The plan counts each returning job that a client has added again. See doubles.go.
 package undo
 
 import (
@@ -87,8 +88,9 @@ type Undo struct {
 	review    review
 	queues    jobQueues
 
-	offers  []Offer
-	trimmed []Finding // those whose commands are still to try
+	offers     []Offer
+	onlyCopied []*entry  // the queues whose lost jobs only Into returns
+	trimmed    []Finding // those whose commands are still to try
 
 	leavesLoss bool // a conflict is absent, or a further undo would solve it
 }

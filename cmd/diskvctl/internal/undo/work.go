@@ -157,10 +157,7 @@ func (u *Undo) notePopped(e *entry) error {
 	}
 	returning, err := e.returningContent()
 	slices.Sort(e.popped)
-	again := slices.DeleteFunc(returning, func(hash uint64) bool {
-		_, popped := slices.BinarySearch(e.popped, hash)
-		return !popped
-	})
+	again := slices.DeleteFunc(returning, func(hash uint64) bool { return !hasHash(e.popped, hash) })
 	if len(again) > 0 {
 		u.tally.find(e.risk(RunAgain, len(again), "workers have taken %s that it gets back, so those jobs will run again", cli.Count(len(again), "element")))
 	}

@@ -36,8 +36,13 @@ func describe(w *history.Write, group shard.GroupID) *Write {
 		isUndo: kind == undomark.Restore || kind == undomark.Merge,
 		Group:  group, Slot: w.Origin.String(), Time: w.Time.UTC(),
 		User: w.User, Client: w.Client.String(), Command: w.Command(), origin: w.Origin, name: commandName(w),
-		identified: w.Client.Addr != "" && !strings.HasSuffix(w.Client.Addr, ":0"), // all clients of a Unix socket have one address
+		identified: isIdentified(w),
 	}
+}
+
+// isIdentified reports whether the client of a write is one connection. All clients of a Unix socket have one address.
+func isIdentified(w *history.Write) bool {
+	return w.Client.Addr != "" && !strings.HasSuffix(w.Client.Addr, ":0")
 }
 
 // undoName stands for the command in each write of an undo.
