@@ -39,6 +39,14 @@ type sender struct{ user, name, host, port string }
 
 func (s sender) program() sender { return sender{user: s.user, name: s.name, host: s.host} }
 
+// client returns the sender as a value of --client, or "" if the log lacks its address.
+func (s sender) client() string {
+	if s.port == "" && s.host != "" {
+		return s.host + "/" + s.name
+	}
+	return s.host + s.port
+}
+
 // author is a connection. A shell loop has one for each command, so for --deleters it is a program.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
@@ -225,7 +233,7 @@ func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string
 			}
 		}
 		if involved {
-			clients = append(clients, name.host+name.port)
+			clients = append(clients, name.client())
 		}
 	}
 	suspects.joinTwins()
