@@ -64,8 +64,11 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 	case !change.Existed && !change.Gone:
 		c.effect.CountKey(change.Before.Key(), -1)
 	}
-	if (j.Named > 0 || j.LostRange) && change.Existed && change.Loss.Bytes > 0 {
-		c.effect.CountShrunkKey(change.Before.Key())
+	if (j.Named > 0 || j.LostRange) && change.Undo == nil {
+		c.effect.CountChangedKey(change.Before.Key(), change.Gone)
+		if change.Existed && change.Loss.Bytes > 0 {
+			c.effect.CountShrunkKey(change.Before.Key())
+		}
 	}
 	losesRange := j.LostRange && j.Gained < 0 // a range that moves to a list frees bytes too
 	if losesRange && change.Existed && change.Loss.Bytes >= keyspace.FewBytes {

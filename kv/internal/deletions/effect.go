@@ -23,7 +23,7 @@ type Effect struct {
 	// leastName is the least hash of the names of all keys that have gone. Writes with mostly the same keys are likely to share it.
 	leastName uint64
 
-	losesFinished, losesLive bool // jobs; see records.go
+	queue queueChanges
 }
 
 // Reset empties the effect, and keeps its memory.

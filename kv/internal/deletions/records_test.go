@@ -28,3 +28,16 @@ func TestForgottenResultsAreNone(t *testing.T) {
 	g.app("celery-task-meta-1", Effect{Keys: 200})
 	require.Len(t, g.Found(), 1, "forget sends no batch")
 }
+
+func TestAWorkerThatTrimsRecordsKeepsItsCredit(t *testing.T) {
+	g := withKeys(650)
+	for range 200 {
+		e := Effect{Keys: 1, Taken: 3, Named: 1}
+		for _, key := range []string{"bull:q:active", "bull:q:completed", "bull:q:events"} {
+			e.CountChangedKey([]byte(key), false)
+		}
+		g.app("bull:q:1", e)
+		g.app("upload:1", Effect{Keys: 1})
+	}
+	require.Empty(t, g.Found())
+}
