@@ -50,7 +50,7 @@ type Effect struct {
 	net   *keyspace.Net // nil for a shard move
 	moved movedShard
 	part  effectPart
-	added []keyspace.NetChange // see [tracer.addedAgain]
+	added []keyspace.NetChange // keys with the same value before and after
 }
 
 // Change is the result of an effect for one key. After an SADD or ZADD of present members, both values are the same.
@@ -88,6 +88,7 @@ const (
 	wholeEffect effectPart = iota
 	onlyExpired
 	afterExpired
+	onlyUnchanged // see [Store.TraceUnchanged]
 )
 
 // movedShard has the keys that leave or arrive.
@@ -148,6 +149,9 @@ func (e *Effect) Tenure(key []byte) uint64 {
 func (e *Effect) convert(all iter.Seq[keyspace.NetChange]) iter.Seq[Change] {
 	s := e.store
 	return func(yield func(Change) bool) {
+		if e.part == onlyUnchanged {
+			return
+		}
 		for c := range all {
 			expired := e.part != wholeEffect && hasExpired(c.Before, s.now())
 			switch {
@@ -222,6 +226,10 @@ func (s *Store) Trace(report func(*Effect)) {
 	s.tracer = tracer{store: s, report: report, indexes: s.indexes.Present(), programs: s.programs, users: s.setup.users, settings: s.setup.settings}
 }
 
+// TraceUnchanged makes a store that has a [Store.Trace] also report the existing keys that a logged write was to change, and has left
+// as they were, as PERSIST does without a deadline. Both values of each change are the same. Pops and blocking commands do not count.
+func (s *Store) TraceUnchanged(report func(*Effect)) { s.tracer.reportUnchanged = report }
+
 // oldEntries is a watcher that keeps commands from reusing the memory of replaced values.
 type oldEntries struct{ tracer *tracer }
 
@@ -235,6 +243,8 @@ type tracer struct {
 	store  *Store
 	report func(*Effect)
 	acts   map[actedKey]keyspace.Act // of the present command
+
+	reportUnchanged func(*Effect) // may be nil
 
 	// The parts outside the journal, as of the last report.
 	indexes  search.Snapshot
@@ -277,16 +287,21 @@ func (t *tracer) attribute(copied Command, a *admission) {
 			e.part = afterExpired
 		}
 		e = t.journaled(e)
-		e.added = t.addedAgain(e.net)
+		// A client relies on the members that it has added again, as it does on a field after an HSET of the same value.
+		// So a history shows that write, and an undo sees a conflict.
+		e.added = t.unchanged(e.net, keyspace.Added, 0)
 		t.emit(e)
+		if t.reportUnchanged != nil {
+			asked := t.unchanged(e.net, keyspace.Asked, keyspace.Added)
+			t.emitTo(t.reportUnchanged, Effect{Cause: ByClient, Command: cmd, net: e.net, part: onlyUnchanged, added: asked})
+		}
 	}
 }
 
-// addedAgain returns the keys to which the present command has only added members that they had. The client relies on these
-// members, as it does on a field after an HSET of the same value. So a history shows that write, and an undo sees a conflict.
-func (t *tracer) addedAgain(net *keyspace.Net) (added []keyspace.NetChange) {
+// unchanged returns the existing keys that the present command has not changed, and that have one act but not another.
+func (t *tracer) unchanged(net *keyspace.Net, with, without keyspace.Act) (added []keyspace.NetChange) {
 	for k, acts := range t.acts {
-		if acts&keyspace.Added == 0 {
+		if acts&with == 0 || acts&without != 0 {
 			continue
 		}
 		key, changed := []byte(k.key), false
@@ -347,12 +362,14 @@ func (t *tracer) journaled(e Effect) Effect {
 	return e
 }
 
-func (t *tracer) emit(e Effect) {
+func (t *tracer) emit(e Effect) { t.emitTo(t.report, e) }
+
+func (t *tracer) emitTo(report func(*Effect), e Effect) {
 	e.store = t.store
 	e.Slot = t.store.space.Slot
 	e.N = t.store.stats.culprits.applied
 	if !e.isEmpty() {
-		t.report(&e)
+		report(&e)
 	}
 }
 

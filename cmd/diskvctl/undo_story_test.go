@@ -27,9 +27,10 @@ import (
 //	cli> DEL k              the same on a new connection for each write, as a shell loop has; php> reads a key first
 //	app> DEL a; DEL b       a transaction, or with "script" before it a script
 //	app> 1..9 SET k# v      a loop, in which # is the number, and | separates writes
+//	web> INCR hits          a lasting connection of an application that has the name and the host of cli
 //	? GET k                 a read; TTL has minutes
 //	$ begin                 the selection of each undo begins here, 10 s later
-//	$ undo --merge          also: sleep 2s, announced for the undos that status prints, and follow for the last printed command
+//	$ undo --merge          also: sleep 2s, end to end the selections here, announced for the undos that status prints, and follow for the last printed command
 //	$ findings --merge      the kinds of the findings in the JSON of an undo
 //	$ offer --yes           the first command that the last plan has printed
 
@@ -38,6 +39,7 @@ type teller struct {
 	*scene
 	clients map[string]plainConn
 	since   string
+	until   []string // the flag, or nil
 	printed []string // the commands in the last output that had any
 }
 
@@ -65,9 +67,9 @@ func (s *teller) connection(who string) plainConn {
 	c, lasts := s.clients[who]
 	if !lasts {
 		c = dialPlain(s.t, s.Addrs[0])
-		c.send("CLIENT SETNAME " + strings.TrimRight(who, "23>"))
+		c.send("CLIENT SETNAME " + strings.Replace(strings.TrimRight(who, "23>"), "web", "cli", 1))
 	}
-	if strings.HasPrefix(who, "ops") {
+	if strings.HasPrefix(who, "ops") || who == "web>" {
 		s.clients[who] = c
 	}
 	if who == "php>" {
@@ -127,6 +129,11 @@ func (s *teller) run(words []string) string {
 	case "begin":
 		time.Sleep(10 * time.Second) // so no series of removals reaches into the selection
 		s.since = s.during(func() {})[1]
+		s.until = nil
+		return ""
+	case "end":
+		s.until = []string{"--until", time.Now().Add(time.Second).UTC().Format(time.RFC3339Nano)}
+		time.Sleep(2 * time.Second)
 		return ""
 	case "sleep":
 		pause, err := time.ParseDuration(words[1])
@@ -150,7 +157,7 @@ func (s *teller) run(words []string) string {
 	case "offer":
 		got = ctl(s.t, append(announcedWords(s.printed[0])[1:], words[1:]...)...)
 	default:
-		got = s.undo([]string{"--since", s.since}, words[1:]...)
+		got = s.undo(append([]string{"--since", s.since}, s.until...), words[1:]...)
 	}
 	return s.show(strings.ReplaceAll(got.stdout+got.stderr, "in "+s.from, "in DIR")) + fmt.Sprintln("exit", got.status)
 }
@@ -163,7 +170,7 @@ func (s *teller) play(story string) string {
 		switch who {
 		case "", "#":
 			told.WriteString(line)
-		case "app>", "ops>", "ops2>", "ops3>", "new>", "cli>", "php>":
+		case "app>", "ops>", "ops2>", "ops3>", "new>", "cli>", "php>", "web>":
 			told.WriteString(line)
 			s.write(who, rest)
 		case "?":
@@ -200,7 +207,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{clients: map[string]plainConn{}}
-				if name := filepath.Base(file); name == "connections.txt" || name == "consoles.txt" {
+				if name := filepath.Base(file); name == "connections.txt" || name == "consoles.txt" || name == "shell-loops.txt" {
 					s.scene = newTCPScene(t)
 				} else {
 					s.scene = newScene(t)

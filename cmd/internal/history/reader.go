@@ -67,16 +67,31 @@ func (r *Reader) AfterGap(ctx context.Context) (*Reader, error) {
 	return nil, nil
 }
 
-// take passes an effect on.
-func (r *Reader) take(e *kv.Effect) {
-	if r.err != nil {
-		return
-	}
+// FollowUnchanged makes Read also report the keys that a write has left as they were. See [kv.Store.TraceUnchanged].
+func (r *Reader) FollowUnchanged(visit func(*Write)) {
+	r.Store().TraceUnchanged(func(e *kv.Effect) {
+		if r.err == nil {
+			visit(new(r.writeOf(e)))
+		}
+	})
+}
+
+// writeOf describes an effect of the present slot.
+func (r *Reader) writeOf(e *kv.Effect) Write {
 	w := Write{
 		Position: Position{e.Slot, e.N}, Group: r.group, Time: r.entry.date.Truncate(time.Millisecond), Cause: e.Cause, Unconfirmed: r.entry.unconfirmed,
 		Indexes: e.Indexes, Libraries: e.Libraries, Others: e.Others, effect: e, stepping: r.Store().IndexStepDue(),
 	}
 	w.author = authorOf(w.Position, w.Time, e.Command)
+	return w
+}
+
+// take passes an effect on.
+func (r *Reader) take(e *kv.Effect) {
+	if r.err != nil {
+		return
+	}
+	w := r.writeOf(e)
 	if e.Cause == IndexDrop {
 		w.Origin = Position{Slot: e.DropSlot} // of a command before the snapshot
 		if known, ok := r.drops[e.DropSlot]; ok {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"slices"
 
 	"diskv/internal/data/hll"
 	"diskv/internal/data/stream"
@@ -146,6 +147,9 @@ func (c *Call) Run(spec *Spec) {
 	c.Budget.Leave()
 	if c.WrongType {
 		c.Out, c.WrongType = resp.AppendError(c.Out[:before], ErrWrongType), false
+	}
+	if spec.Flags&(Write|Pops|Blocking) == Write && c.Space.Journal.Note != nil {
+		c.noteAsked(spec, c.Out[min(before, len(c.Out)):])
 	}
 	if !c.InScript && c.Sink == nil {
 		c.Budget.Keep(replyCopies * (len(c.Out) - before))
@@ -424,6 +428,18 @@ func (c *Call) Note(key []byte, act keyspace.Act) {
 	c.Space.Journal.Acts |= act
 	if note := c.Space.Journal.Note; note != nil {
 		note(c.DB.Number, key, act)
+	}
+}
+
+// noteAsked tells a history of the keys that a write was to change, unless its reply is an error.
+func (c *Call) noteAsked(spec *Spec, reply []byte) {
+	if len(reply) > 0 && reply[0] == '-' {
+		return
+	}
+	for n, key := range spec.ownKeys(c.Args) {
+		if !slices.Contains(spec.KeyFlags(c.Args, n), "RO") {
+			c.Space.Journal.Note(c.DB.Number, key, keyspace.Asked)
+		}
 	}
 }
 

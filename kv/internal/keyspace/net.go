@@ -161,7 +161,7 @@ func (c *content) keys(yield func([]byte) bool) {
 }
 
 // Act is something that a command does to a key, and that its values before and after do not tell.
-type Act uint8
+type Act uint16
 
 // The acts.
 const (
@@ -173,6 +173,7 @@ const (
 	Discarded // a trim, a rename or a new collection has taken its elements
 	Taken     // a client has popped, moved or acknowledged elements, or has read them for a consumer group
 	Named     // LREM or ZREM has removed elements
+	Asked     // a write other than a pop has named it, and may have found nothing to change
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

@@ -68,6 +68,8 @@ type observations struct {
 	drops    drops     // nil unless a stream has some
 	late     *Write    // the first write of a client that the shown plan lacks
 
+	unchanged *Write // the first later write that has named it, and has found nothing to change
+
 	removals  int   // selected writes that have deleted it
 	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none
 

@@ -344,6 +344,7 @@ func (l *logs) read(ctx context.Context, id shard.GroupID, visit func(*history.W
 	for advanced := time.Now(); ; {
 		r := l.readers[id]
 		before := r.Last().Slot
+		r.FollowUnchanged(func(w *history.Write) { l.plan.observeUnchanged(id, w) })
 		stop := l.owners.follow(r)
 		err := r.Read(ctx, visit)
 		stop()

@@ -78,7 +78,7 @@ func newPlan(o *Options) *plan {
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals:  removals{authors: map[sender]*author{}, released: map[string]bool{}, undone: map[place]bool{}, habits: newRoutines()},
+		removals:  removals{authors: map[sender]*author{}, workers: map[sender]bool{}, released: map[string]bool{}, undone: map[place]bool{}, habits: newRoutines()},
 		shortened: shortened{deadlines: map[deadlineName]shapeID{}, written: map[groupKey]bool{}, causes: map[groupKey]shapeID{}, writes: shapeCounts{}},
 		newJobs:   newJobs{byElement: map[uint64][]*addition{}},
 		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
@@ -160,13 +160,15 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		return
 	}
 	selecting := p.ends == nil
-	v.selected = (v.byClient() || len(p.selection.Kinds) > 0) && p.selection.HasWrite(w) && (selecting || w.Origin.Slot <= p.ends[group])
-	if selecting && v.selected {
-		defer p.lifetimes.follow(v, p.selection, p.work.skip) // an expiry needs what precedes it
-	}
 	mark := w.Mark()
 	if mark.Kind == "" {
 		v.shape = shapeOf(v)
+	}
+	hasWrite := p.selection.HasWrite(w)
+	mayInclude := v.hasShape(p.work.include) && p.anyConnection().HasWrite(w)
+	v.selected = (v.byClient() || len(p.selection.Kinds) > 0) && (hasWrite || mayInclude) && (selecting || w.Origin.Slot <= p.ends[group])
+	if selecting && v.selected {
+		defer p.lifetimes.follow(v, p.selection, p.work.skip) // an expiry needs what precedes it
 	}
 	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
 	if ordinary {
@@ -208,8 +210,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	v.mark = mark
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
-	ofKind := v.selected && p.selection.HasKind(w)
-	v.included = v.selected && !ofKind && v.hasShape(p.work.include)
+	ofKind := v.selected && hasWrite && p.selection.HasKind(w)
+	v.included = v.selected && !ofKind && mayInclude
 	if v.included {
 		harm := v.harm()
 		v.included = harm != harmless

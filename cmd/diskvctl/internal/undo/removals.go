@@ -12,7 +12,6 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/internal/state/undomark"
-	"diskv/kv"
 	"diskv/shard"
 )
 
@@ -31,6 +30,8 @@ type removals struct {
 	authors  map[sender]*author
 	released map[string]bool // the families from which clients remove, or into which they move jobs
 	undone   map[place]bool  // the writes that the mark of an undo lists
+	workers  map[sender]bool // the connections that have made a harmless write, if the selection has Deleters
+	edges    shapeCounts     // the series of losses that only the range keeps out of the selection
 	habits   routines        // of the whole log, because the rest of an accident also occurs outside the selection
 }
 
@@ -47,7 +48,8 @@ func (s sender) client() string {
 	return s.host + s.port
 }
 
-// author is a connection. A shell loop has one for each command, so for --deleters it is a program.
+// author is a connection. A shell loop has one for each command, so for --deleters it is a program, without the connections
+// that have made a harmless write before. Those belong to an application on the same host.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
 	all      shapeCounts // its losses in the whole log, if the log tells it from other connections
@@ -60,11 +62,15 @@ type author struct {
 	harmless int         // its writes that are no loss, or that count a new key, as a producer of BullMQ does
 }
 
+func (v *visit) sender() sender {
+	colon := max(strings.LastIndexByte(v.Client.Addr, ':'), 0)
+	return sender{v.User, v.Client.Name, v.Client.Addr[:colon], v.Client.Addr[colon:]}
+}
+
 // authorOf finds or adds the author of a write.
 func (p *plan) authorOf(v *visit) *author {
-	colon := max(strings.LastIndexByte(v.Client.Addr, ':'), 0)
-	name := sender{v.User, v.Client.Name, v.Client.Addr[:colon], v.Client.Addr[colon:]}
-	if p.selection.Deleters {
+	name := v.sender()
+	if p.selection.Deleters && (v.Client.Deleter || !p.removals.workers[name]) {
 		name = name.program()
 	}
 	if p.removals.authors[name] == nil {
@@ -78,11 +84,12 @@ func (p *plan) observeRemovals(v *visit) {
 	if !v.taken {
 		p.removals.observeReleases(v)
 	}
-	anyConnection := *p.selection
-	anyConnection.Deleters = false
 	a := p.authorOf(v)
-	inRange, harm := anyConnection.HasWrite(v.Write), v.harm()
+	inRange, harm := p.anyConnection().HasWrite(v.Write), v.harm()
 	loss := harm != harmless
+	if !loss && p.selection.Deleters && isIdentified(v.Write) {
+		p.removals.workers[v.sender()] = true
+	}
 	p.removals.habits.follow(v)
 	continues := v.Time.Sub(a.lostAt) < seriesPause
 	if !continues && !a.inRange {
@@ -114,6 +121,9 @@ func (p *plan) observeRemovals(v *visit) {
 	if releases || err == nil && h.judgment == certainWork { // a write that cannot be read counts as a loss
 		return
 	}
+	if !inRange {
+		p.countAtEdge(v, a)
+	}
 	hasOwnRisk := v.shortens && harm == overwriting
 	switch {
 	case adjoins && hasOwnRisk:
@@ -123,6 +133,52 @@ func (p *plan) observeRemovals(v *visit) {
 	}
 	if !hasOwnRisk && isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters) {
 		p.countLoss(v, a, &a.all)
+	}
+}
+
+// anyConnection returns the selection without Deleters.
+func (p *plan) anyConnection() *history.Selection {
+	s := *p.selection
+	s.Deleters = false
+	return &s
+}
+
+// countAtEdge adds a loss outside the range to the series of its shape, on whatever connection, unless that begins too late.
+func (p *plan) countAtEdge(v *visit, a *author) {
+	anyTime := history.Selection{Group: p.selection.Group, By: p.selection.By, Clients: p.selection.Clients}
+	if !anyTime.HasWrite(v.Write) {
+		return
+	}
+	series := p.removals.edges[v.shape]
+	continues := series != nil && v.Time.Sub(series.last.Time) < seriesPause
+	if !continues && p.writes.count > 0 && v.Time.Sub(p.writes.latest) >= seriesPause {
+		return
+	}
+	if !continues && series != nil && !p.reachesRange(series) {
+		delete(p.removals.edges, v.shape)
+	}
+	p.countLoss(v, a, &p.removals.edges)
+}
+
+// reachesRange reports whether a series of losses has lasted until the first selected write.
+func (p *plan) reachesRange(series *shapeCount) bool {
+	return p.writes.count > 0 && p.writes.earliest.Sub(series.last.Time) < seriesPause
+}
+
+// noteEdges tells of the losses beside the range that have the shape of selected ones, unless the plan names that shape already.
+func (u *Undo) noteEdges(named ...shapeCounts) {
+	var list []string
+	writes := 0
+	for _, c := range u.plan.removals.edges.sorted() {
+		isNamed := slices.ContainsFunc(named, func(all shapeCounts) bool { return all[c.id] != nil })
+		if u.plan.work.selected[c.id] != nil && !isNamed && u.plan.reachesRange(c) {
+			list = append(list, fmt.Sprintf("%v, last in %s", c, c.last.Place()))
+			writes += c.writes
+		}
+	}
+	if writes > 0 {
+		const text = "writes like the selected ones adjoin the range; if they belong to the mistake, widen --since or --until: "
+		u.tally.find(Finding{Text: text + strings.Join(list, "; ")}.risking(Skipped, writes))
 	}
 }
 
@@ -247,6 +303,7 @@ func (u *Undo) noteLeftOut() []Offer {
 	}
 	u.plan.blameExpiries()
 	suspects, work, clients := u.plan.removals.leftOutLosses()
+	u.noteEdges(suspects, work)
 	counts := suspects.sorted()
 	if all := slices.Concat(counts, work.sorted()); len(all) > 0 {
 		const text = "the selection leaves out other destructive writes of the same clients; if they belong to the mistake, the undo repairs only a part: "
@@ -272,7 +329,6 @@ func (u *Undo) noteLeftOut() []Offer {
 			s.Keys, s.Prefixes, s.DBs = nil, nil, nil
 		}
 	}
-	s.Deleters = false
 	expiries := u.plan.lifetimes != nil // have no client
 	if widens && !expiries && len(clients) <= namedWrites && !slices.Contains(clients, "") {
 		s.Clients = slices.Compact(slices.Sorted(slices.Values(clients)))
@@ -306,8 +362,6 @@ func (u *Undo) noteReleases() {
 		name := family.Append(nil, []byte(e.key), family.ByNumbers)
 		if u.plan.removals.released[string(name)] {
 			likely[history.Quote(name)]++
-		} else if e.now.Exists() && e.lostType == kv.TypeList { // a pop that finds nothing releases nothing
-			continue
 		}
 		keys++
 	}
