@@ -35,6 +35,7 @@ type trial struct {
 	writes    map[*entry]bool   // the conflicts that it writes, and whether that solves them
 	gain      int               // those keys, and the elements that it merges into them
 	obstacles map[*entry]remark // of the conflicts that it judges anew, and leaves
+	skipsWork bool              // its merge may skip selected pops, so only a further reading shows what it writes
 }
 
 // try decides as an undo with a remedy would, and leaves the entries as they were. base is the graph of this plan.
@@ -72,11 +73,11 @@ func (u *Undo) try(r remedy, entries []*entry, base *graph) (t trial, _ error) {
 			if returns && e.unit != nil {
 				written = append(written, e)
 			}
-			skipsWork := r.merge && !u.Merge && len(e.popped) > 0 // so its selection would differ
 			if e.outcome == conflicts {
 				t.obstacles[e] = e.why
-			} else if returns && (judged || base.leaves(e)) && !skipsWork {
+			} else if returns && (judged || base.leaves(e)) {
 				t.add(e)
+				t.skipsWork = t.skipsWork || r.merge && !u.Merge && len(e.popped) > 0
 			}
 		}
 		if !r.partial && len(written) > 0 && !u.writer.fitsTransaction(written) {
@@ -185,7 +186,7 @@ func (u *Undo) offerRemedy(t trial) {
 	}
 	if len(t.writes) > 0 {
 		offer := u.offer(purpose, u.Exact(), t.options())
-		offer.proven = true
+		offer.proven = !t.skipsWork
 		u.offers = append(u.offers, offer)
 	}
 }
