@@ -68,7 +68,8 @@ type observations struct {
 	drops    drops     // nil unless a stream has some
 	late     *Write    // the first write of a client that the shown plan lacks
 
-	unchanged *Write // the first later write that has named it, and has found nothing to change
+	unchanged  *Write // the first later write that has named it, and has found nothing to change
+	repeatable bool   // a client may have repeated a selected write, and the log would not show that
 
 	removals  int   // selected writes that have deleted it
 	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none

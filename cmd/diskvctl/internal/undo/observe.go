@@ -6,7 +6,6 @@ import (
 	"diskv/cmd/internal/history"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
-	"diskv/shard"
 )
 
 // From its first selected write on, each change of a key adds to its observations. They are facts, and decide nothing.
@@ -54,6 +53,7 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 			return err
 		}
 		s.gained = edit.gained || edit.dropped
+		e.repeatable = e.repeatable || s.gained && v.mayRepeatUnseen(c)
 		p.observeSelected(v, at, e, c, edit)
 	}
 	if isFirst && !s.foreign {
@@ -62,20 +62,6 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 		e.trail.add(v, s, c)
 	}
 	return p.observeElements(v, at, e, c, selected)
-}
-
-// observeUnchanged records a write that has left keys as they were. The accident may have done just what its client wanted.
-func (p *plan) observeUnchanged(group shard.GroupID, w *history.Write) {
-	v := &visit{Write: w, group: group}
-	isRolledBack := p.selection.HasWrite(w) && len(p.selection.Kinds)+len(p.selection.Deleted) == 0
-	if isRolledBack || w.Mark().Kind != "" {
-		return
-	}
-	for c := range w.Changes() {
-		if e := p.keys[c.DB][string(c.Key)]; e != nil && e.unchanged == nil && e.first.before(v.eventOf(c.Key).moment) {
-			e.unchanged = v.described()
-		}
-	}
 }
 
 // replacesMembers reports whether a change has put a new hash, set or sorted set in the place of one, as DEL with SADD does in a

@@ -19,6 +19,7 @@ func (u *Undo) noteRisks() error {
 	u.noteMixed()
 	u.noteReturned()
 	u.noteReleases()
+	u.noteRepetitions()
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)
 		u.noteEarlierValues(e)
@@ -42,15 +43,6 @@ func (u *Undo) noteEarlierValues(e *entry) {
 		advice = "--merge returns the elements of each removal, and " + advice
 	}
 	u.tally.find(e.finding(Note, "the selection removes it more than once, and only the last value returns: %s", advice).risking(Omitted, 1))
-}
-
-// noteUnchanged tells of a key whose undo may revert a later write without effect. A merge that only adds can revert only
-// a removal, of which noteReleases tells.
-func (u *Undo) noteUnchanged(e *entry) {
-	if e.unchanged == nil || e.copies || e.merges && e.replaces == 0 {
-		return
-	}
-	u.tally.find(e.risk(Removed, 1, "a later write has found nothing to change, and the undo may revert what it has asked for: %v", e.unchanged))
 }
 
 // returningContent returns hashes of the elements that a pending key gets back.
