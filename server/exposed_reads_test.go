@@ -102,6 +102,23 @@ func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
 	}
 }
 
+func TestAFailedReadStopsNoOtherCallOfAGoClient(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, inproc.Spilling)
+		g.FillCold()
+		g.RotValue(0, "k1")
+		g.stop(0)
+		g.start(0) // with an empty cache
+		g.awaitReady()
+		c := g.dial(0)
+		session := c.text("DISKV.SESSION")
+		replies := c.pipeline("GET k1", "DISKV.ONCE k1 "+session+" 1 DEL k1")
+		require.Contains(t, replies[0], "-IOERR")
+		require.Equal(t, "1", replies[1])
+	})
+}
+
 func TestNoPipelineDeletesWhatItsScriptHasFailedToRead(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

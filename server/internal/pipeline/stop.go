@@ -58,9 +58,11 @@ func (s *stop) refusal(req *command.Request) string {
 	if !s.IsActive() {
 		return ""
 	}
+	// The goroutines of a Go client share a connection, and each awaits its reply. So no operation belongs to an earlier read.
+	standsAlone := req.Command.Session.IsValid() && s.caller().Kind == settle.Native
 	described := settle.Request{
 		Logged:    req.Write,
-		Changes:   req.Write && !req.OnlyReads(),
+		Changes:   req.Write && !req.OnlyReads() && !standsAlone,
 		Publishes: req.Publishes() || req.MayPublish(),
 		Keys:      &req.Prepared,
 	}
