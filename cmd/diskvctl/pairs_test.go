@@ -100,10 +100,12 @@ func (s *trial) begin(g *inproc.Group) {
 
 // use turns the clients to a group, and gives it the settings of the feature.
 func (s *trial) use(g *inproc.Group) {
-	st, err := g.Nodes[0].Status()
-	require.NoError(s.t, err)
 	if s.group == nil {
-		s.emptyMemory = st.Memory
+		for _, n := range g.Nodes { // a follower may still be installing its shards
+			st, err := n.Status()
+			require.NoError(s.t, err)
+			s.emptyMemory = max(s.emptyMemory, st.Memory)
+		}
 	}
 	s.group = g
 	s.do(s.feature.settings...)
