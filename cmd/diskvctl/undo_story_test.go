@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -207,7 +208,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{clients: map[string]plainConn{}}
-				if name := filepath.Base(file); name == "connections.txt" || name == "consoles.txt" || name == "shell-loops.txt" {
+				if name := filepath.Base(file); slices.Contains([]string{"connections.txt", "consoles.txt", "programs.txt", "shell-loops.txt"}, name) {
 					s.scene = newTCPScene(t)
 				} else {
 					s.scene = newScene(t)

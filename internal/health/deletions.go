@@ -187,7 +187,7 @@ func (w witness) offer(sentence, location, from string) (next, command string) {
 		next += fmt.Sprintf(" That user and host have deleted %d more at about that time. That looks like the work of an application, so the"+
 			" undo leaves it out: diskvlog history lists it.", w.LeftOut)
 		if from != w.Last && len(w.Patterns) > 0 {
-			next += " If it is the rest of the mistake, run the command without --deleted."
+			next += " The plan names what may be the rest of the mistake, and prints a command that includes it."
 		}
 	}
 	if from != w.Last && !w.Flushes {

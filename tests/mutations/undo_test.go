@@ -119,7 +119,7 @@ var ofUndo = []mutation{
 		"if len(u.pending) == 0 {", "if MUTANT || len(u.pending) == 0 {",
 		"cmd/diskvctl", "TestUndoStories"},
 	{"a plan hides a skipped cleanup", undoPackage + "/guesses.go",
-		"if c.doubtful {", "if c.doubtful && !MUTANT {",
+		"if c.doubtful || c.handsOver {", "if (c.doubtful || c.handsOver) && !MUTANT {",
 		"cmd/diskvctl", "TestUndoStories"},
 	{"a plain range skips work", undoPackage + "/work.go",
 		"(o.Merge || s.SeeksRemovals())", "(MUTANT || o.Merge || s.SeeksRemovals())",

@@ -18,20 +18,23 @@ import (
 
 // shapeCount counts some writes of one shape.
 type shapeCount struct {
-	id       shapeID
-	writes   int
-	first    *Write
-	addr     string   // of the client of the first one
-	families []string // of their first keys; one more than a plan names
-	flushes  bool     // so they are no work, however often they recur
-	doubtful bool     // a skipped one may be a mistake, or a selected one is by several connections, or by one that does other work
-	shared   bool     // by several connections
-	removes  bool     // one has done more than overwrite; unknown for skipped ones
-	twin     bool     // it also counts the shape that has the deleterBit; see joinTwins
+	id        shapeID
+	writes    int
+	first     *Write
+	addr      string   // of the client of the first one
+	families  []string // of their first keys; one more than a plan names
+	flushes   bool     // so they are no work, however often they recur
+	doubtful  bool     // a skipped one may be a mistake, or a selected one is by several connections, or by one that does other work
+	handsOver bool     // a selected write has added jobs that a skipped one has removed; see handovers.go
+	shared    bool     // by several connections
+	removes   bool     // one has done more than overwrite; unknown for skipped ones
+	twin      bool     // it also counts the shape that has the deleterBit; see joinTwins
 
 	// Only for the losses that a selection leaves out:
 	last           *Write
 	outside        bool // one is in a key that the selection lacks
+	otherClient    bool // one is by a connection that --client leaves out
+	inRange        bool // one lies between the bounds of the selection
 	distant        bool // one does not adjoin the selected range
 	amidWork       bool // their author has made harmless writes between them
 	harmlessBefore int  // see author.harmless, at the first one
@@ -74,6 +77,7 @@ func (all shapeCounts) join(c *shapeCount) {
 		sum.writes = known.writes + c.writes
 		sum.shared = true
 		sum.outside = known.outside || c.outside
+		sum.otherClient = known.otherClient || c.otherClient
 		sum.distant = known.distant || c.distant
 		sum.last = known.last
 		if cmp.Or(known.last.Time.Compare(c.last.Time), known.last.origin.Compare(c.last.origin)) < 0 {
@@ -94,6 +98,7 @@ func (all shapeCounts) joinTwins() {
 		late.writes += early.writes
 		late.first = early.first
 		late.outside = late.outside || early.outside
+		late.otherClient = late.otherClient || early.otherClient
 		late.distant = late.distant || early.distant
 		delete(all, id)
 	}
@@ -232,7 +237,18 @@ func (u *Undo) noteMixed() {
 func (p *plan) noteSkipped() {
 	const text = "these writes look like work, and are skipped; if they are a mistake, what they have removed stays away"
 	doubtful, certain := p.work.skippedWrites()
-	p.notes = append(p.notes, shapeRisks(Skipped, text, "--include", doubtful)...)
+	const nowhere = "these writes look like work, and are skipped, but the undo takes back the writes that have stored their jobs elsewhere, " +
+		"so those jobs may end up in no key"
+	var handovers, others []*shapeCount
+	for _, c := range doubtful {
+		if c.handsOver {
+			handovers = append(handovers, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	p.notes = append(p.notes, shapeRisks(Skipped, nowhere, "--include", handovers)...)
+	p.notes = append(p.notes, shapeRisks(Skipped, text, "--include", others)...)
 	if len(certain) > 0 {
 		p.note(Note, "%s", remarkOnSkipped(certain))
 	}
@@ -245,7 +261,7 @@ func remarkOnSkipped(counts []*shapeCount) string {
 // skippedWrites divides the skipped shapes into those that may be a mistake, and the others.
 func (f *workFilter) skippedWrites() (doubtful, certain []*shapeCount) {
 	for _, c := range f.skipped.sorted() {
-		if c.doubtful {
+		if c.doubtful || c.handsOver {
 			doubtful = append(doubtful, c)
 		} else {
 			certain = append(certain, c)

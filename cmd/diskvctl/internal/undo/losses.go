@@ -18,7 +18,7 @@ type harm uint8
 const (
 	unexamined harm = iota
 	harmless
-	overwriting // it has replaced a value or an element, or has added, shortened or removed a deadline; applications do that all day
+	overwriting // it has replaced a value or an element, or has changed a deadline; applications do that all day
 	removing    // it has removed a key or elements
 )
 
@@ -68,13 +68,17 @@ func removes(c *history.Change) bool {
 	return err != nil || (len(edit.removed) > 0 || edit.dropped) && !edit.gained
 }
 
-// overwrites reports whether a change has replaced something in a key that stays, or has done more to its deadline than extend it.
+// overwrites reports whether a change has replaced something in a key that stays, or has changed its deadline.
+// An addition that also extends the deadline has not.
 func overwrites(c *history.Change) bool {
 	if !c.Before.Exists() || !c.After.Exists() || c.Taken {
 		return false
 	}
 	before, after := c.Before.Deadline(), c.After.Deadline()
 	if isSooner(after, before) || before != 0 && after == 0 || c.Before.Type() != c.After.Type() {
+		return true
+	}
+	if before != after && c.Before.Bytes() == c.After.Bytes() && onlyRedates(c) {
 		return true
 	}
 	if c.PushedLeft || c.PushedRight || c.After.Type() == kv.TypeStream {

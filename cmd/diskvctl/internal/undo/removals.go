@@ -19,10 +19,11 @@ import (
 // as the SREM or the EXPIRE that follows each DEL of a purge. And all removals show which keys clients release by routine. After
 // the accident such a release finds nothing, so no log has it, and the undo returns a lock that nobody holds.
 //
-// A loss is any write that does harm; see losses.go. But applications overwrite and remove all day, and an undo of that would be an
-// accident of its own. Their losses recur, between harmless writes. The plan names those last, and its command leaves them out.
+// A loss is any write that does harm; see losses.go. The plan names each loss of such a program in or near the range, on any
+// connection and in any database, however the selection is written. But applications overwrite and remove all day, and an undo of
+// that would be an accident of its own. Their losses recur, between harmless writes. The plan's command leaves those out.
 
-// seriesPause is the pause that ends a series of losses. Outside the selected range, any other write ends it too.
+// seriesPause is the pause that ends a series of losses of one shape. A series that comes closer to the selected writes is near them.
 const seriesPause = 10 * time.Second
 
 // removals follows the writes of clients, during the first reading.
@@ -31,7 +32,6 @@ type removals struct {
 	released map[string]bool // the families from which clients remove, or into which they move jobs
 	undone   map[place]bool  // the writes that the mark of an undo lists
 	workers  map[sender]bool // the connections that have made a harmless write, if the selection has Deleters
-	edges    shapeCounts     // the series of losses that only the range keeps out of the selection
 	habits   routines        // of the whole log, because the rest of an accident also occurs outside the selection
 }
 
@@ -51,15 +51,16 @@ func (s sender) client() string {
 // author is a connection. A shell loop has one for each command, so for --deleters it is a program, without the connections
 // that have made a harmless write before. Those belong to an application on the same host.
 type author struct {
-	leftOut  shapeCounts // its losses in the range, and in the series that reach into it
+	leftOut  shapeCounts // its losses in the range, and in the series that may be near it
 	all      shapeCounts // its losses in the whole log, if the log tells it from other connections
 	shortens shapeCounts // its writes that a search for expiries has in [shortened]
-	lostAt   time.Time   // of its last loss; zero if the series has ended
 	taken    int         // its selected writes
 	selected bool        // the selection has a loss of it
-	inRange  bool        // it has written in the range
-	works    bool        // with a write that is no loss
+	works    bool        // it has a write in the range that is no loss
 	harmless int         // its writes that are no loss, or that count a new key, as a producer of BullMQ does
+
+	skippedRemovals []history.Change // of its last write, if that is skipped as work
+	skippedShape    shapeID          // of that write
 }
 
 func (v *visit) sender() sender {
@@ -85,19 +86,13 @@ func (p *plan) observeRemovals(v *visit) {
 		p.removals.observeReleases(v)
 	}
 	a := p.authorOf(v)
-	inRange, harm := p.anyConnection().HasWrite(v.Write), v.harm()
+	p.err = cmp.Or(p.err, p.observeHandover(v, a))
+	inRange, harm := p.isInRange(v), v.harm()
 	loss := harm != harmless
 	if !loss && p.selection.Deleters && isIdentified(v.Write) {
 		p.removals.workers[v.sender()] = true
 	}
 	p.removals.habits.follow(v)
-	continues := v.Time.Sub(a.lostAt) < seriesPause
-	if !continues && !a.inRange {
-		a.leftOut = nil
-		a.shortens = nil
-	}
-	follows := a.inRange && !inRange
-	a.inRange = a.inRange || inRange
 	a.works = a.works || inRange && !loss
 	a.selected = a.selected || v.taken && loss
 	if v.taken {
@@ -105,13 +100,6 @@ func (p *plan) observeRemovals(v *visit) {
 	}
 	if !loss || harm == overwriting && v.createsKey() {
 		a.harmless++
-	}
-	adjoins := !follows || continues
-	switch {
-	case !loss && !inRange || !adjoins:
-		a.lostAt = time.Time{}
-	case loss:
-		a.lostAt = v.Time
 	}
 	if !loss || v.taken || v.skipped || v.hasShape(p.work.skip) {
 		return
@@ -121,17 +109,12 @@ func (p *plan) observeRemovals(v *visit) {
 	if releases || err == nil && h.judgment == certainWork { // a write that cannot be read counts as a loss
 		return
 	}
-	if !inRange {
-		p.countAtEdge(v, a)
-	}
-	hasOwnRisk := v.shortens && harm == overwriting
-	switch {
-	case adjoins && hasOwnRisk:
+	if v.shortens && harm == overwriting { // it has a risk of its own
 		p.countLoss(v, a, &a.shortens)
-	case adjoins:
-		p.countLoss(v, a, &a.leftOut)
+		return
 	}
-	if !hasOwnRisk && isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters) {
+	p.countInSeries(v, a)
+	if isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters) {
 		p.countLoss(v, a, &a.all)
 	}
 }
@@ -143,43 +126,39 @@ func (p *plan) anyConnection() *history.Selection {
 	return &s
 }
 
-// countAtEdge adds a loss outside the range to the series of its shape, on whatever connection, unless that begins too late.
-func (p *plan) countAtEdge(v *visit, a *author) {
-	anyTime := history.Selection{Group: p.selection.Group, By: p.selection.By, Clients: p.selection.Clients}
-	if !anyTime.HasWrite(v.Write) {
-		return
+// isInRange reports whether a write lies between the bounds of the selection, whoever has sent it.
+func (p *plan) isInRange(v *visit) bool {
+	s := p.selection
+	bounds := history.Selection{Group: s.Group, Slots: s.Slots, First: s.First, Last: s.Last, Since: s.Since, Until: s.Until}
+	if len(s.Slots) > 1 {
+		bounds.Slots = nil
+		bounds.First = slices.MinFunc(s.Slots, history.Position.Compare)
+		bounds.Last = history.Position{Slot: s.LastSlot()}
 	}
-	series := p.removals.edges[v.shape]
-	continues := series != nil && v.Time.Sub(series.last.Time) < seriesPause
-	if !continues && p.writes.count > 0 && v.Time.Sub(p.writes.latest) >= seriesPause {
-		return
-	}
-	if !continues && series != nil && !p.reachesRange(series) {
-		delete(p.removals.edges, v.shape)
-	}
-	p.countLoss(v, a, &p.removals.edges)
+	return bounds.HasWrite(v.Write)
 }
 
-// reachesRange reports whether a series of losses has lasted until the first selected write.
-func (p *plan) reachesRange(series *shapeCount) bool {
-	return p.writes.count > 0 && p.writes.earliest.Sub(series.last.Time) < seriesPause
+// adjoins reports whether a period comes closer than seriesPause to the writes that are selected so far.
+func (s *selected) adjoins(from, to time.Time) bool {
+	return s.count > 0 && s.earliest.Sub(to) < seriesPause && from.Sub(s.latest) < seriesPause
 }
 
-// noteEdges tells of the losses beside the range that have the shape of selected ones, unless the plan names that shape already.
-func (u *Undo) noteEdges(named ...shapeCounts) {
-	var list []string
-	writes := 0
-	for _, c := range u.plan.removals.edges.sorted() {
-		isNamed := slices.ContainsFunc(named, func(all shapeCounts) bool { return all[c.id] != nil })
-		if u.plan.work.selected[c.id] != nil && !isNamed && u.plan.reachesRange(c) {
-			list = append(list, fmt.Sprintf("%v, last in %s", c, c.last.Place()))
-			writes += c.writes
-		}
+// isNear reports whether a series of losses reaches into the range, or adjoins the selected writes.
+func (p *plan) isNear(series *shapeCount) bool {
+	return series.inRange || p.writes.adjoins(series.first.Time, series.last.Time)
+}
+
+// countInSeries adds a loss to the series of its author and shape. After a pause, it replaces a series that is not near the range.
+func (p *plan) countInSeries(v *visit, a *author) {
+	series := a.leftOut[v.shape]
+	switch {
+	case series == nil || v.Time.Sub(series.last.Time) < seriesPause:
+	case !p.isNear(series):
+		delete(a.leftOut, v.shape)
+	case !p.isInRange(v) && !p.writes.adjoins(v.Time, v.Time):
+		return
 	}
-	if writes > 0 {
-		const text = "writes like the selected ones adjoin the range; if they belong to the mistake, widen --since or --until: "
-		u.tally.find(Finding{Text: text + strings.Join(list, "; ")}.risking(Skipped, writes))
-	}
+	p.countLoss(v, a, &a.leftOut)
 }
 
 // countLoss adds a write to some counts of its author.
@@ -195,6 +174,9 @@ func (p *plan) countLoss(v *visit, a *author, counts *shapeCounts) {
 	count.amidWork = a.harmless > count.harmlessBefore
 	count.last = &Write{Group: v.group, origin: v.Origin, Time: v.Time.UTC()} // a whole description is costly
 	count.removes = count.removes || harm == removing
+	count.inRange = count.inRange || p.isInRange(v)
+	clients := history.Selection{Clients: p.selection.Clients}
+	count.otherClient = count.otherClient || !clients.HasWrite(v.Write)
 	for c := range v.sample {
 		count.outside = count.outside || !p.selection.HasKey(c.DB, c.Key)
 	}
@@ -246,12 +228,16 @@ func (p *plan) blameExpiries() {
 
 // lossesOf returns the losses of an author that may belong to the mistake. A person at a console pauses for minutes, and does
 // other things in between. So for a selected connection those are all that the log has, unless they are routine or undone.
-func (r *removals) lossesOf(a *author) shapeCounts {
-	if !a.selected {
-		return a.leftOut
+func (p *plan) lossesOf(a *author) shapeCounts {
+	r, losses := &p.removals, shapeCounts{}
+	for id, c := range a.leftOut {
+		if p.isNear(c) && !r.isUndone(c) {
+			losses[id] = c
+		}
 	}
-	losses := shapeCounts{}
-	maps.Copy(losses, a.leftOut)
+	if !a.selected {
+		return losses
+	}
 	for id, c := range a.all {
 		routine := r.isWork(c) || !c.removes && r.habits.has(id)
 		if routine || r.isUndone(c) {
@@ -265,22 +251,23 @@ func (r *removals) lossesOf(a *author) shapeCounts {
 
 // leftOutLosses returns the losses that the selection leaves out, although it has others of their programs. It divides them into
 // suspects and likely work. clients has the connections with suspects or with selected losses.
-func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string) {
+func (p *plan) leftOutLosses() (suspects, work shapeCounts, clients []sender) {
+	r := &p.removals
 	programs := map[sender]bool{}
 	for name, a := range r.authors {
 		programs[name.program()] = programs[name.program()] || a.selected
 	}
 	suspects, work = shapeCounts{}, shapeCounts{}
 	for name, a := range r.authors {
-		if !a.inRange || !programs[name.program()] {
+		if !programs[name.program()] {
 			continue
 		}
 		involved := a.selected
-		for _, c := range r.lossesOf(a) {
+		for _, c := range p.lossesOf(a) {
 			isWork := r.isWork(c)
 			isRequest := !a.selected && !c.removes && r.habits.has(c.id) // PHP has a connection for each
 			switch {
-			case !a.selected && (isWork || a.works && c.outside): // a worker on the same host, whose address would select all its work
+			case isWork && !a.selected: // a worker on the same host
 			case isWork || isRequest:
 				work.join(c)
 			default:
@@ -289,7 +276,7 @@ func (r *removals) leftOutLosses() (suspects, work shapeCounts, clients []string
 			}
 		}
 		if involved {
-			clients = append(clients, name.client())
+			clients = append(clients, name)
 		}
 	}
 	suspects.joinTwins()
@@ -302,8 +289,7 @@ func (u *Undo) noteLeftOut() []Offer {
 		return nil
 	}
 	u.plan.blameExpiries()
-	suspects, work, clients := u.plan.removals.leftOutLosses()
-	u.noteEdges(suspects, work)
+	suspects, work, clients := u.plan.leftOutLosses()
 	counts := suspects.sorted()
 	if all := slices.Concat(counts, work.sorted()); len(all) > 0 {
 		const text = "the selection leaves out other destructive writes of the same clients; if they belong to the mistake, the undo repairs only a part: "
@@ -324,16 +310,45 @@ func (u *Undo) noteLeftOut() []Offer {
 		extend(s, c.last)
 		widens = widens || !c.removes && u.plan.removals.habits.has(c.id) // other connections may work with that shape
 		widens = widens || c.distant                                      // and may have deleted other keys in that time
+		if c.otherClient {
+			widens = true
+			s.Clients = nil
+		}
 		if c.outside {
 			widens = true
 			s.Keys, s.Prefixes, s.DBs = nil, nil, nil
 		}
 	}
-	expiries := u.plan.lifetimes != nil // have no client
-	if widens && !expiries && len(clients) <= namedWrites && !slices.Contains(clients, "") {
-		s.Clients = slices.Compact(slices.Sorted(slices.Values(clients)))
+	next := u.including(counts...)
+	if len(s.Kinds) == 0 && len(u.plan.work.selected) > 0 && slices.ContainsFunc(clients, u.plan.removals.isOtherWorker) {
+		s.Kinds = []history.Kind{history.KindDeletion} // without a kind, its address would select all its work
+		next = u.including(slices.Concat(u.plan.work.selected.sorted(), counts)...)
 	}
-	return []Offer{u.offer("to include "+cli.Count(writesOf(counts), "other write"), s, u.including(counts...))}
+	expiries := u.plan.lifetimes != nil // have no client
+	if names := clientNames(clients); widens && !expiries && names != nil {
+		s.Clients = names
+	}
+	return []Offer{u.offer("to include "+cli.Count(writesOf(counts), "other write"), s, next)}
+}
+
+// isOtherWorker reports whether a connection has harmless writes in the range, and no selected write.
+func (r *removals) isOtherWorker(name sender) bool {
+	return r.authors[name].works && r.authors[name].taken == 0
+}
+
+// clientNames returns the values of --client for some connections, or for their programs if they are many. It returns nil if the log
+// lacks an address.
+func clientNames(clients []sender) (names []string) {
+	for _, c := range clients {
+		if len(clients) > namedWrites {
+			c = c.program()
+		}
+		names = append(names, c.client())
+	}
+	if slices.Contains(names, "") {
+		return nil
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
 // extend widens the range of a selection to a write.
