@@ -189,7 +189,7 @@ func TestALowFollowerStopsGrowthAsSoonAsItIsNeeded(t *testing.T) {
 	})
 }
 
-func TestAFollowerThatALowDiskHoldsBackPublishesAtOnce(t *testing.T) {
+func TestAFollowerThatALowDiskHoldsBackPublishesBeforeItsProxiesLeave(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		low := make([]atomic.Bool, 3)

@@ -87,6 +87,8 @@ func changesListening(cmd *command.Command) bool {
 const (
 	// briefCatchUp is the longest wait for the mere position of messages.
 	briefCatchUp = time.Second
+	// lowDiskCatchUp replaces it at a member that may get no more writes. Its proxies leave, and wait only 500 ms for their replies.
+	lowDiskCatchUp = 300 * time.Millisecond
 	// lagTime is the time without such waits after one has failed. A member that lags far must still serve its clients.
 	lagTime = 10 * time.Second
 )
@@ -97,10 +99,11 @@ func (w *Replies) catchUpBriefly() {
 	if !w.ahead || m.Node.Uptime() < time.Duration(m.lagsUntil.Load()) {
 		return
 	}
-	if _, low := m.Node.LowDisk(); low { // it may get no writes, and its proxies are about to leave
-		return
+	limit := briefCatchUp
+	if _, low := m.Node.LowDisk(); low {
+		limit = lowDiskCatchUp
 	}
-	w.catchUp(briefCatchUp)
+	w.catchUp(limit)
 	if w.ahead {
 		m.lagsUntil.Store(int64(m.Node.Uptime() + lagTime))
 	}
