@@ -208,7 +208,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{clients: map[string]plainConn{}}
-				if name := filepath.Base(file); slices.Contains([]string{"connections.txt", "consoles.txt", "programs.txt", "shell-loops.txt"}, name) {
+				if name := filepath.Base(file); slices.Contains([]string{"connections.txt", "consoles.txt", "logouts.txt", "paused-loops.txt", "programs.txt", "shell-loops.txt"}, name) {
 					s.scene = newTCPScene(t)
 				} else {
 					s.scene = newScene(t)

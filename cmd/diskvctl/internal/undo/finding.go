@@ -176,6 +176,13 @@ func (t *tally) takeBackElements(n int) {
 	t.report.Elements -= int64(n)
 }
 
+// findAll counts some findings, and passes them on.
+func (t *tally) findAll(findings []Finding) {
+	for _, f := range findings {
+		t.find(f)
+	}
+}
+
 // find counts a finding, and passes it on.
 func (t *tally) find(f Finding) {
 	t.mu.Lock()

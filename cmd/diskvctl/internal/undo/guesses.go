@@ -22,7 +22,7 @@ type shapeCount struct {
 	writes    int
 	first     *Write
 	addr      string   // of the client of the first one
-	families  []string // of their first keys; one more than a plan names
+	families  []string // of their first keys
 	flushes   bool     // so they are no work, however often they recur
 	doubtful  bool     // a skipped one may be a mistake, or a selected one is by several connections, or by one that does other work
 	handsOver bool     // a selected write has added jobs that a skipped one has removed; see handovers.go
@@ -34,14 +34,15 @@ type shapeCount struct {
 	last           *Write
 	outside        bool // one is in a key that the selection lacks
 	otherClient    bool // one is by a connection that --client leaves out
+	identified     bool // the log tells their author from other connections
 	inRange        bool // one lies between the bounds of the selection
 	distant        bool // one does not adjoin the selected range
 	amidWork       bool // their author has made harmless writes between them
 	harmlessBefore int  // see author.harmless, at the first one
 }
 
-// namedFamilies is the most families that a plan names for a shape.
-const namedFamilies = 3
+// namesPerRisk is the most shapes or families that one line lists. The others follow in further lines.
+const namesPerRisk = 8
 
 // shapeCounts counts writes by their shapes.
 type shapeCounts map[shapeID]*shapeCount
@@ -62,7 +63,7 @@ func (all shapeCounts) add(v *visit) *shapeCount {
 	for _, c := range slices.SortedFunc(v.sample, removedFirst) {
 		count.flushes = count.flushes || c.Flushed
 		name := string(family.Append(nil, c.Key, family.ByNumbers))
-		if len(count.families) <= namedFamilies && !slices.Contains(count.families, name) {
+		if !slices.Contains(count.families, name) {
 			count.families = append(count.families, name)
 		}
 	}
@@ -134,9 +135,6 @@ func (c *shapeCount) String() string {
 	for _, name := range c.families {
 		names = append(names, history.Quote([]byte(name)))
 	}
-	if len(names) > namedFamilies {
-		names[namedFamilies] = "..."
-	}
 	return fmt.Sprintf("%d %s on %s, first in %s by %s", c.writes, c.first.name, strings.Join(names, " "), c.first.Place(), c.first.Author())
 }
 
@@ -155,17 +153,26 @@ func idsOf(counts []*shapeCount) (ids []string) {
 	return ids
 }
 
-// listShapes describes some shapes in one line, each with its flag.
-func listShapes(flag string, counts []*shapeCount) string {
-	const most = 8
-	var list []string
-	for _, c := range counts[:min(len(counts), most)] {
+// describeShapes describes some shapes, each with its flag.
+func describeShapes(flag string, counts []*shapeCount) (list []string) {
+	for _, c := range counts {
 		list = append(list, fmt.Sprintf("%v (%s %v)", c, flag, strings.Join(c.ids(), ",")))
 	}
-	if len(counts) > most {
-		list = append(list, "and "+cli.Count(writesOf(counts[most:]), "other write"))
+	return list
+}
+
+// listing returns a risk with a list after its text, in as many lines as that needs. Only the first one has the count.
+func (f Finding) listing(list []string) (lines []Finding) {
+	for part := range slices.Chunk(list, namesPerRisk) {
+		line := f
+		if len(lines) > 0 {
+			line.Text += " (continued)"
+			line.Count = 0
+		}
+		line.Text += ": " + strings.Join(part, "; ")
+		lines = append(lines, line)
 	}
-	return strings.Join(list, "; ")
+	return lines
 }
 
 // shapeRisks returns a risk for each shape. From the fourth on they share one, so that the plan stays short.
@@ -176,7 +183,7 @@ func shapeRisks(risk Risk, text, flag string, counts []*shapeCount) (risks []Fin
 		if len(risks) == lines-1 {
 			n = len(counts)
 		}
-		risks = append(risks, Finding{Text: text + ": " + listShapes(flag, counts[:n])}.risking(risk, writesOf(counts[:n])))
+		risks = append(risks, Finding{Text: text}.risking(risk, writesOf(counts[:n])).listing(describeShapes(flag, counts[:n]))...)
 		counts = counts[n:]
 	}
 	return risks
@@ -185,6 +192,7 @@ func shapeRisks(risk Risk, text, flag string, counts []*shapeCount) (risks []Fin
 // routineWrites returns the selected writes that are routine. An operator who has named the author of one shape has left no doubt,
 // unless that name stands for several connections, or for one that does other work.
 // If a search finds several shapes, those of an application count too: it releases a lock only once, and logs each session out only once.
+// --include leaves no doubt either, unless the shape recurs between harmless writes, or other connections may overwrite with it.
 func (u *Undo) routineWrites() []*shapeCount {
 	f := &u.plan.work
 	if len(u.pending) == 0 {
@@ -193,18 +201,20 @@ func (u *Undo) routineWrites() []*shapeCount {
 	named := len(f.selected) == 1 && namesWrites(u.plan.selection)
 	searches := len(f.selected) > 1 && u.plan.selection.SeeksRemovals() && !namesWrites(u.plan.selection)
 	return slices.DeleteFunc(f.selected.sorted(), func(c *shapeCount) bool {
+		included := slices.Contains(f.include, c.id.String())
+		if included && u.plan.removals.amidWork[c.id] {
+			return c.flushes
+		}
 		routine := f.routines.has(c.id) && (!named || c.doubtful) || searches && c.doubtful
 		catchesOthers := c.shared && !c.removes && f.routines.has(c.id) // an application may overwrite with the same shape
-		return !routine || c.flushes || slices.Contains(f.include, c.id.String()) && !catchesOthers
+		return !routine || c.flushes || included && !catchesOthers
 	})
 }
 
 // noteRoutine tells of the selected writes that may be work.
 func (u *Undo) noteRoutine() {
 	const text = "these selected writes recur like routine work; if they are no mistake, jobs run again, locks or sessions return, or updates are lost"
-	for _, risk := range shapeRisks(Routine, text, "--skip", u.routineWrites()) {
-		u.tally.find(risk)
-	}
+	u.tally.findAll(shapeRisks(Routine, text, "--skip", u.routineWrites()))
 }
 
 // noteMixed tells of a selection with several shapes or connections, because only some of them may be the mistake.
@@ -214,7 +224,7 @@ func (u *Undo) noteMixed() {
 	others := slices.DeleteFunc(slices.Clone(undecided), func(c *shapeCount) bool { return slices.Contains(routine, c) })
 	var parts []string
 	if len(undecided) > 1 && len(others) > 0 {
-		parts = append(parts, listShapes("--skip", others))
+		parts = describeShapes("--skip", others)
 	}
 	var busiest string
 	connections, most := 0, 0
@@ -228,8 +238,8 @@ func (u *Undo) noteMixed() {
 		parts = append(parts, fmt.Sprintf("%d connections have sent them, and --client %s selects the busiest, with %s", connections, history.ShellWord(busiest), cli.Count(most, "write")))
 	}
 	if len(parts) > 0 && len(u.pending) > 0 {
-		const text = "the selection has different writes, and takes back also those that were no mistake: "
-		u.tally.find(Finding{Text: text + strings.Join(parts, "; ")}.risking(Mixed, writesOf(f.selected.sorted())))
+		const text = "the selection has different writes, and takes back also those that were no mistake"
+		u.tally.findAll(Finding{Text: text}.risking(Mixed, writesOf(f.selected.sorted())).listing(parts))
 	}
 }
 
@@ -255,7 +265,7 @@ func (p *plan) noteSkipped() {
 }
 
 func remarkOnSkipped(counts []*shapeCount) string {
-	return fmt.Sprintf("the selection skips %s as work: %s", cli.Count(writesOf(counts), "write"), listShapes("--include", counts))
+	return fmt.Sprintf("the selection skips %s as work: %s", cli.Count(writesOf(counts), "write"), strings.Join(describeShapes("--include", counts), "; "))
 }
 
 // skippedWrites divides the skipped shapes into those that may be a mistake, and the others.
@@ -276,8 +286,8 @@ func (p *plan) explainEmpty(o *Options) (string, []Offer) {
 	if skipped := slices.Concat(p.work.skippedWrites()); len(skipped) > 0 {
 		parts = append(parts, remarkOnSkipped(skipped))
 	}
-	risk, offers := p.stillExpiring(o)
-	if risk.Count > 0 {
+	risks, offers := p.stillExpiring(o)
+	for _, risk := range risks {
 		parts = append(parts, risk.Text)
 	}
 	return strings.Join(parts, "; "), append(p.offerSkipped(o), offers...)

@@ -139,7 +139,8 @@ func (s *shortened) follow(v *visit, selection *history.Selection, inRange bool)
 }
 
 // stillExpiring returns the risk of the shortened deadlines that stay. Each shape has its own command, because some are meant, as that of a lock is.
-func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
+func (p *plan) stillExpiring(o *Options) (risks []Finding, offers []Offer) {
+	const mostOffers = 3
 	shapes, ofFields, expiring := shapeCounts{}, map[shapeID]bool{}, map[groupKey]bool{}
 	keys := map[shapeID]map[groupKey]bool{} // those that a command may repair
 	for name, id := range p.shortened.deadlines {
@@ -162,7 +163,7 @@ func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
 	counts := shapes.sorted()
 	slices.Reverse(counts)
 	for _, c := range counts {
-		if len(keys[c.id]) == 0 || len(offers) == namedFamilies {
+		if len(keys[c.id]) == 0 || len(offers) == mostOffers {
 			continue
 		}
 		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(len(keys[c.id]), "key"), history.Quote([]byte(c.families[0])))
@@ -171,8 +172,9 @@ func (p *plan) stillExpiring(o *Options) (risk Finding, offers []Offer) {
 		offers = append(offers, o.offer(purpose, p.selection, next))
 	}
 	n := len(expiring)
-	const text = "this undo leaves out %s %s added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need %s: %s"
-	return Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), subject, remedy, listShapes("--include", counts))}.risking(Expiring, n), offers
+	const text = "this undo leaves out %s %s added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need %s"
+	risk := Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), subject, remedy)}.risking(Expiring, n)
+	return risk.listing(describeShapes("--include", counts)), offers
 }
 
 func deadlineOf(v kv.Value) int64 {

@@ -78,7 +78,7 @@ func newPlan(o *Options) *plan {
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
 		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals:  removals{authors: map[sender]*author{}, workers: map[sender]bool{}, released: map[string]bool{}, undone: map[place]bool{}, habits: newRoutines()},
+		removals:  removals{authors: map[sender]*author{}, workers: map[sender]bool{}, released: map[string]bool{}, undone: map[place]bool{}, selected: map[shapeID]bool{}, amidWork: map[shapeID]bool{}, habits: newRoutines()},
 		shortened: shortened{deadlines: map[deadlineName]shapeID{}, written: map[groupKey]bool{}, causes: map[groupKey]shapeID{}, writes: shapeCounts{}},
 		newJobs:   newJobs{byElement: map[uint64][]*addition{}},
 		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},

@@ -20,8 +20,10 @@ import (
 // the accident such a release finds nothing, so no log has it, and the undo returns a lock that nobody holds.
 //
 // A loss is any write that does harm; see losses.go. The plan names each loss of such a program in or near the range, on any
-// connection and in any database, however the selection is written. But applications overwrite and remove all day, and an undo of
-// that would be an accident of its own. Their losses recur, between harmless writes. The plan's command leaves those out.
+// connection and in any database, however the selection is written.
+// A throttled loop pauses for any time, so a loss with the shape of a selected one counts in the whole log. But applications overwrite and remove
+// all day, and an undo of that would be an accident of its own. Their losses recur, between harmless writes.
+// The plan's command leaves those out.
 
 // seriesPause is the pause that ends a series of losses of one shape. A series that comes closer to the selected writes is near them.
 const seriesPause = 10 * time.Second
@@ -29,10 +31,12 @@ const seriesPause = 10 * time.Second
 // removals follows the writes of clients, during the first reading.
 type removals struct {
 	authors  map[sender]*author
-	released map[string]bool // the families from which clients remove, or into which they move jobs
-	undone   map[place]bool  // the writes that the mark of an undo lists
-	workers  map[sender]bool // the connections that have made a harmless write, if the selection has Deleters
-	habits   routines        // of the whole log, because the rest of an accident also occurs outside the selection
+	released map[string]bool  // the families from which clients remove, or into which they move jobs
+	undone   map[place]bool   // the writes that the mark of an undo lists
+	workers  map[sender]bool  // the connections that have made a harmless write, if the selection has Deleters
+	selected map[shapeID]bool // the shapes of the selected losses
+	amidWork map[shapeID]bool // those of them that recur between harmless writes of one author
+	habits   routines         // of the whole log, because the rest of an accident also occurs outside the selection
 }
 
 // sender names an author. Without a port, it names a program.
@@ -52,12 +56,14 @@ func (s sender) client() string {
 // that have made a harmless write before. Those belong to an application on the same host.
 type author struct {
 	leftOut  shapeCounts // its losses in the range, and in the series that may be near it
-	all      shapeCounts // its losses in the whole log, if the log tells it from other connections
+	all      shapeCounts // its losses in the whole log
 	shortens shapeCounts // its writes that a search for expiries has in [shortened]
 	taken    int         // its selected writes
 	selected bool        // the selection has a loss of it
 	works    bool        // it has a write in the range that is no loss
 	harmless int         // its writes that are no loss, or that count a new key, as a producer of BullMQ does
+
+	harmlessBefore map[shapeID]int // the value of harmless at its last selected loss of each shape
 
 	skippedRemovals []history.Change // of its last write, if that is skipped as work
 	skippedShape    shapeID          // of that write
@@ -94,12 +100,14 @@ func (p *plan) observeRemovals(v *visit) {
 	}
 	p.removals.habits.follow(v)
 	a.works = a.works || inRange && !loss
-	a.selected = a.selected || v.taken && loss
+	if v.taken && loss {
+		p.removals.observeSelected(v, a)
+	}
 	if v.taken {
 		a.taken++
 	}
 	if !loss || harm == overwriting && v.createsKey() {
-		a.harmless++
+		p.authorOf(v).harmless++ // this write may have told its connection from a shell loop
 	}
 	if !loss || v.taken || v.skipped || v.hasShape(p.work.skip) {
 		return
@@ -114,9 +122,21 @@ func (p *plan) observeRemovals(v *visit) {
 		return
 	}
 	p.countInSeries(v, a)
-	if isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters) {
-		p.countLoss(v, a, &a.all)
+	p.countLoss(v, a, &a.all)
+}
+
+// observeSelected records a selected loss.
+func (r *removals) observeSelected(v *visit, a *author) {
+	if !a.selected {
+		a.selected = true
+		a.harmlessBefore = map[shapeID]int{}
 	}
+	r.selected[v.shape] = true
+	before, recurs := a.harmlessBefore[v.shape]
+	if recurs && a.harmless > before {
+		r.amidWork[v.shape] = true
+	}
+	a.harmlessBefore[v.shape] = a.harmless
 }
 
 // anyConnection returns the selection without Deleters.
@@ -173,6 +193,7 @@ func (p *plan) countLoss(v *visit, a *author, counts *shapeCounts) {
 	}
 	count.amidWork = a.harmless > count.harmlessBefore
 	count.last = &Write{Group: v.group, origin: v.Origin, Time: v.Time.UTC()} // a whole description is costly
+	count.identified = isIdentified(v.Write) && (v.Client.Deleter || !p.selection.Deleters)
 	count.removes = count.removes || harm == removing
 	count.inRange = count.inRange || p.isInRange(v)
 	clients := history.Selection{Clients: p.selection.Clients}
@@ -228,6 +249,7 @@ func (p *plan) blameExpiries() {
 
 // lossesOf returns the losses of an author that may belong to the mistake. A person at a console pauses for minutes, and does
 // other things in between. So for a selected connection those are all that the log has, unless they are routine or undone.
+// The same holds for the shapes of the selected losses, on any connection.
 func (p *plan) lossesOf(a *author) shapeCounts {
 	r, losses := &p.removals, shapeCounts{}
 	for id, c := range a.leftOut {
@@ -235,11 +257,13 @@ func (p *plan) lossesOf(a *author) shapeCounts {
 			losses[id] = c
 		}
 	}
-	if !a.selected {
-		return losses
-	}
 	for id, c := range a.all {
-		routine := r.isWork(c) || !c.removes && r.habits.has(id)
+		isOwn := a.selected && c.identified
+		if !isOwn && !r.selected[id] {
+			continue
+		}
+		onlyRemoves := c.removes && (isOwn || id&deleterBit != 0) // otherwise an application may connect for each request
+		routine := r.habits.has(id) && (c.amidWork || !onlyRemoves)
 		if routine || r.isUndone(c) {
 			continue
 		}
@@ -268,7 +292,7 @@ func (p *plan) leftOutLosses() (suspects, work shapeCounts, clients []sender) {
 			isRequest := !a.selected && !c.removes && r.habits.has(c.id) // PHP has a connection for each
 			switch {
 			case isWork && !a.selected: // a worker on the same host
-			case isWork || isRequest:
+			case c.amidWork || isRequest:
 				work.join(c)
 			default:
 				suspects.join(c)
@@ -292,8 +316,8 @@ func (u *Undo) noteLeftOut() []Offer {
 	suspects, work, clients := u.plan.leftOutLosses()
 	counts := suspects.sorted()
 	if all := slices.Concat(counts, work.sorted()); len(all) > 0 {
-		const text = "the selection leaves out other destructive writes of the same clients; if they belong to the mistake, the undo repairs only a part: "
-		u.tally.find(Finding{Text: text + listShapes("--include", all)}.risking(Skipped, writesOf(all)))
+		const text = "the selection leaves out other destructive writes of the same clients; if they belong to the mistake, the undo repairs only a part"
+		u.tally.findAll(Finding{Text: text}.risking(Skipped, writesOf(all)).listing(describeShapes("--include", all)))
 	}
 	if len(counts) == 0 {
 		return nil
@@ -385,11 +409,12 @@ func (u *Undo) noteReleases() {
 	}
 	text := fmt.Sprintf("a removal that finds nothing leaves no trace, so locks, sessions or jobs that clients have released since the loss return too: check %s", cli.Count(keys, "key"))
 	names := slices.SortedFunc(maps.Keys(likely), func(a, b string) int { return cmp.Or(likely[a]-likely[b], strings.Compare(a, b)) })
-	if len(names) > namedWrites {
-		names = append(names[:namedWrites], "...")
+	if len(names) == 0 {
+		u.tally.find(Finding{Text: text}.risking(Released, keys))
 	}
-	if len(names) > 0 {
-		text += ", above all " + strings.Join(names, " ") + ", where the log shows other removals"
+	for part := range slices.Chunk(names, namesPerRisk) {
+		u.tally.find(Finding{Text: text + ", above all " + strings.Join(part, " ") + ", where the log shows other removals"}.risking(Released, keys))
+		text = "locks, sessions or jobs that clients have released since the loss return too (continued)"
+		keys = 0
 	}
-	u.tally.find(Finding{Text: text}.risking(Released, keys))
 }

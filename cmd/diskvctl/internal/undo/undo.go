@@ -186,8 +186,8 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 func (u *Undo) noteSelection() error {
 	u.plan.work.selected.joinTwins()
 	u.offers = u.noteLeftOut()
-	if risk, offers := u.plan.stillExpiring(&u.Options); risk.Count > 0 {
-		u.tally.find(risk)
+	if risks, offers := u.plan.stillExpiring(&u.Options); len(risks) > 0 {
+		u.tally.findAll(risks)
 		u.offers = append(u.offers, offers...)
 	}
 	u.plan.noteKept()
