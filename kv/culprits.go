@@ -76,7 +76,7 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 	}
 	c.effect.Freed += change.Loss.Bytes
 	c.effect.Keys += change.Loss.Keys
-	if change.Loss.Keys > 0 {
+	if change.Loss.Keys > 0 && !deletions.CollectsResults(change.Before.Key(), j.Named > 0) {
 		c.effect.Bytes += change.Loss.Bytes
 		if change.Loss.Bytes >= keyspace.FewBytes {
 			c.effect.CountLargeKey(int(change.DB.Number), change.Before.Key())

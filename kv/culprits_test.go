@@ -48,3 +48,23 @@ func TestOnlyFinishedJobsLeaveAQueueUnannounced(t *testing.T) {
 		}
 	}
 }
+
+func TestTheResultsOfAChordOrAFlowGoUnannounced(t *testing.T) {
+	const fill = `for i = 1, 200 do redis.call('HSET', KEYS[1], i, string.rep('x', 2000)) end redis.call('RPUSH', 'q:active', 1, 2) return 1`
+	const remove, finish = `return redis.call('DEL', KEYS[1])`, `redis.call('LREM', 'q:active', -1, 1) redis.call('DEL', 'q:1') `
+	for _, c := range []struct {
+		key, script string
+		announced   bool
+	}{
+		{"celery-taskset-meta-1.j", remove, false},
+		{"q:1:processed", finish + remove, false},
+		{"orders:processed", remove, true},
+		{"orders", finish + remove, true},
+	} {
+		m := newMachine(t)
+		for _, script := range []string{fill, c.script} {
+			require.Equal(t, ":1\r\n", m.doArgs([][]byte{[]byte("EVAL"), []byte(script), []byte("1"), []byte(c.key)}))
+		}
+		require.Equal(t, c.announced, len(m.store.Deletions()) > 0, c.key)
+	}
+}

@@ -23,6 +23,15 @@ const activeList, eventStream = ":active", ":events"
 // celeryResult is in the key of each result of a Celery task.
 const celeryResult = "celery-task-meta-"
 
+// The keys that collect the results of many jobs for one that waits for them: in a chord of Celery, and in a flow of BullMQ.
+const chordResults, flowResults = "celery-taskset-meta-", ":processed"
+
+// CollectsResults reports whether a key that has gone is one of those, so that its size tells nothing. An application may have
+// a key with BullMQ's ending too, so that needs a write which has removed elements by name, as one that finishes a job does.
+func CollectsResults(key []byte, removesByName bool) bool {
+	return bytes.Contains(key, []byte(chordResults)) || removesByName && endsWith(key, flowResults)
+}
+
 // queueChanges tells what a write has done to the keys of job queues.
 type queueChanges struct {
 	losesFinished, losesLive                    bool // a list of such jobs has gone, or has shrunk by much
