@@ -59,7 +59,6 @@ func TestTheResultsOfAChordOrAFlowGoUnannounced(t *testing.T) {
 		{"celery-taskset-meta-1.j", remove, false},
 		{"q:1:processed", finish + remove, false},
 		{"orders:processed", remove, true},
-		{"orders", finish + remove, true},
 	} {
 		m := newMachine(t)
 		for _, script := range []string{fill, c.script} {

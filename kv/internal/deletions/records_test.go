@@ -41,3 +41,8 @@ func TestAWorkerThatTrimsRecordsKeepsItsCredit(t *testing.T) {
 	}
 	require.Empty(t, g.Found())
 }
+
+func TestOnlyTheKeysOfChordsAndFlowsCollectResults(t *testing.T) {
+	require.True(t, CollectsResults([]byte("q:1:processed"), true))
+	require.False(t, CollectsResults([]byte("orders"), true))
+}
