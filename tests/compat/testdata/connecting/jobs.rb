@@ -17,3 +17,13 @@ Thread.new do
     sleep 0.05
   end
 end
+
+# These keep pipelines under way, so that the leader dies between two replies and its client connects again at once.
+4.times do
+  Thread.new do
+    loop do
+      Record.set(queue: "unattended").perform_async(0)
+      sleep 0.001
+    end
+  end
+end
