@@ -17,6 +17,7 @@ type bulkRow struct {
 const (
 	sharedTable    = "shared"
 	setupsTable    = "setups"
+	failoverTable  = "failover"
 	recoveryTable  = "recovery"
 	developerTable = "developers"
 )
@@ -34,6 +35,8 @@ var bulkRows = []bulkRow{
 	{"slow-disk-mixed", "slow-disk", "slow disks: pipelines of 100", valkey, "commands/s", setupsTable},
 	{"everysec-clients", "everysec", "the usual Redis: `SET`, 64 clients", valkey, "commands/s", setupsTable},
 	{"everysec-mixed", "everysec", "the usual Redis: pipelines of 100", valkey, "commands/s", setupsTable},
+	{"failover-crash", "failover", "the leader crashes", "a planned stop", "s", failoverTable},
+	{"failover-hang", "failover", "the leader hangs", "a planned stop", "s", failoverTable},
 	{"rejoin-small", "rejoin-small", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
 	{"rejoin-large", "rejoin", "lost disk, DATA", "Valkey's full copy", "s", recoveryTable},
 	{"rejoin-cold", "rejoin", "the same with [values on disk](values-on-disk.md)", "Valkey's full copy", "s", recoveryTable},

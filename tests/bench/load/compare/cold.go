@@ -68,13 +68,11 @@ func (b *bench) compareCold(ctx context.Context) (*results, error) {
 	for round := range r.Settings.Rounds {
 		for i, l := range coldLoads {
 			for _, name := range rotated(l.systems(), round+i) {
-				watch := watchSteal()
 				m, err := b.measureCold(ctx, b.system(name), l, r.Settings)
 				if err != nil {
 					return nil, fmt.Errorf("round %d: %s on %s: %w", round+1, l.title, name, err)
 				}
 				m.Round = round
-				m.Unpaused = watch.unpaused()
 				r.Measured = append(r.Measured, m)
 				b.printf("round %d %-14s %-18s %7.0f/s p99 %6.1f ms CPU %5.0f us\n", round+1, l.title, name, throughput(m), p99(m), cost(m))
 			}

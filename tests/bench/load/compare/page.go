@@ -29,9 +29,11 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"machines": (*numbers).machines,
 	"rivals":   (*numbers).rivals,
 	"bulk":     (*numbers).bulkTable,
+	"pauses":   (*numbers).pauses,
 
 	"valkeys":    (*results).valkeys,
 	"rows":       (*results).rows,
+	"headlines":  (*results).headlines,
 	"mean":       (*results).mean,
 	"failures":   (*results).failures,
 	"syncs":      (*results).syncTimes,
@@ -113,14 +115,13 @@ func (n *numbers) rivals() (columns []rival) {
 type row struct {
 	Load, Ratio       string
 	Clients, Pipeline int
-	Headline          bool
 	Diskv, Peer       cells
 }
 
-type cells struct{ Rate, Cost, LeaderCost, P99 string }
+type cells struct{ Rate, Cost, LeaderCost string }
 
 func cellsOf(m measured) cells {
-	return cells{rounded(throughput(m)), rounded(cost(m)), rounded(leaderCost(m)), tail(p99(m), m.Unpaused)}
+	return cells{rounded(throughput(m)), rounded(cost(m)), rounded(leaderCost(m))}
 }
 
 func (c comparison) row(load string) row {
@@ -129,13 +130,38 @@ func (c comparison) row(load string) row {
 
 func (r *results) rows(peer string) (rows []row) {
 	for _, w := range r.beside(peer) {
-		row := r.compared(w.title, peer).row(w.title)
-		row.Clients = w.clients
-		row.Pipeline = w.pipeline
-		row.Headline = w.headline
-		rows = append(rows, row)
+		rows = append(rows, r.rowOf(w, peer))
 	}
 	return rows
+}
+
+func (r *results) rowOf(w workload, peer string) row {
+	row := r.compared(w.title, peer).row(w.title)
+	row.Clients = w.clients
+	row.Pipeline = w.pipeline
+	return row
+}
+
+// headline is a load on the page for operators, with a ratio for each of [results.valkeys].
+type headline struct {
+	row
+	Ratios []string
+}
+
+// headlines returns those loads. diskv's throughput is that of the last comparison.
+func (r *results) headlines() (table []headline) {
+	for _, w := range r.beside(valkey) {
+		if !w.headline {
+			continue
+		}
+		var h headline
+		for _, peer := range r.valkeys() {
+			h.row = r.rowOf(w, peer)
+			h.Ratios = append(h.Ratios, h.Ratio)
+		}
+		table = append(table, h)
+	}
+	return table
 }
 
 // valkeys returns the measured kinds of Valkey that fsync every write. The one with diskv's promise is first.

@@ -32,9 +32,9 @@ func TestPagesAreMadeFromTheNumbers(t *testing.T) {
 	for file, wants := range map[string][]string{
 		pageFile: {
 			"All figures are of commit abc, measured on 2026-01-02 beside Valkey 9.1.0.",
-			"Beside **Valkey with WAITAOF**, diskv reaches **1.2×**",
-			"Beside **Valkey**, diskv reaches **0.67×**",
-			"| SET, 1 client | 1×1 | 40,000 | 60,000 | 0.7× |\n",
+			"| ratio to Valkey with WAITAOF | ratio to Valkey |\n",
+			"| SET, 1 client | 1×1 | 40,000 | 1.2× | 0.7× |\n",
+			"| geometric mean of all loads | | | **1.2×** | **0.67×** |\n",
 			"| string | 11 | 44 | 22 | 55 | 330 | 670 |\n",
 			"| `SET`, 1,000/s | 2.0 / 4.0 | 4.0 / 8.0 | 6.0 / 12 |\n",
 		},

@@ -33,6 +33,7 @@ var operatorParts = []part{
 	{"memory", valkey, func(ctx context.Context, b *bench, n *numbers) error {
 		return replace(&n.PerKey)(b.compareMemory(ctx))
 	}},
+	bulkPart("failover", compareFailovers),
 	bulkPart("rejoin", compareRejoins),
 	oneRow("rejoin-small", compareSmallRejoins),
 	bulkPart("restart", compareRestarts),

@@ -46,7 +46,6 @@ type measured struct {
 	Report    loop.Report `json:"report"`
 	Processor float64     `json:"system_processor_seconds"`           // of the system, including the warm-up
 	Leader    float64     `json:"leader_processor_seconds,omitempty"` // the share of its leader or primary; 0 for etcd
-	Unpaused  bool        `json:"unpaused,omitempty"`                 // the machine had no stolen time; only beside Kvrocks
 	Lasted    float64     `json:"lasted_seconds"`                     // duration of the load, including the warm-up
 }
 

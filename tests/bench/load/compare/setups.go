@@ -74,17 +74,22 @@ func (s setup) start(ctx context.Context, b *bench) (ours, theirs string, _ erro
 		return "", "", err
 	}
 	ours, err = systems[0].target(false)
-	if err == nil && s.proxied {
-		ours, err = b.launchProxy(ctx, ours)
+	if err != nil || !s.proxied {
+		return ours, systems[1].addrs[0], err
 	}
-	return ours, systems[1].addrs[0], err
+	proxy, err := b.launchProxy(ctx, ours)
+	if err != nil {
+		return "", "", err
+	}
+	return proxy.addrs[0], systems[1].addrs[0], nil
 }
 
-// launchProxy starts diskvd proxy for a member, and returns its address.
-func (b *bench) launchProxy(ctx context.Context, member string) (addr string, _ error) {
+// launchProxy starts diskvd proxy for a list of members.
+func (b *bench) launchProxy(ctx context.Context, members string) (*system, error) {
 	a, err := process.FreePorts(1)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
-	return a[0], b.launch(ctx, single("diskvd proxy", a[0], "./diskvd", "proxy", "--members", member, "--listen", a[0]))
+	proxy := single("diskvd proxy", a[0], "./diskvd", "proxy", "--members", members, "--listen", a[0])
+	return proxy, b.launch(ctx, proxy)
 }
