@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/resume"
@@ -11,10 +10,6 @@ import (
 // With Redis, a subscriber misses messages only if its connection breaks, and some applications rely on that. Behind the proxy it
 // resumes at the next member (following.go). Where that cannot be proved to be whole, it has a gap. Closing its connection then would end
 // the subscribers that never reconnect, so that is a choice.
-
-// resultChannel is part of the name of a channel on which Celery awaits a result. Its caller reads the stored result only when its
-// connection breaks, so such a connection always closes at a gap.
-const resultChannel = "celery-task-meta-"
 
 // absence is the time of a subscriber between two links.
 type absence struct {
@@ -57,9 +52,11 @@ func (c *Conn) endAbsence() {
 	}
 	gap := c.absence.gap
 	c.absence = absence{}
-	followsFailure := c.link.cause != ""
-	if gap && c.awaitsResult() || followsFailure && slices.ContainsFunc(c.queue, subscribesToResult) {
-		c.close()
+	if c.link.cause != "" {
+		c.noteDelayedResults()
+	}
+	if gap && c.awaitsResult() {
+		c.closeCaller()
 	}
 }
 
@@ -92,22 +89,10 @@ func (c *Conn) noteGap() {
 		c.counts.Gaps++
 	}
 	c.absence.gap = c.absence.begun
-	if c.CloseOnGap || !c.absence.begun && c.awaitsResult() {
+	if !c.absence.begun && c.awaitsResult() {
+		c.closeCaller()
+	}
+	if c.CloseOnGap {
 		c.close()
 	}
-}
-
-func (c *Conn) awaitsResult() bool {
-	for channel := range c.state.subscribed[plainChannels] {
-		if strings.Contains(channel, resultChannel) {
-			return true
-		}
-	}
-	return false
-}
-
-// subscribesToResult reports whether a command begins such a subscription. Celery sends its task without waiting for the confirmation.
-func subscribesToResult(cmd *command) bool {
-	isResult := func(name []byte) bool { return strings.Contains(string(name), resultChannel) }
-	return cmd.name == "subscribe" && slices.ContainsFunc(cmd.args[1:], isResult)
 }

@@ -121,17 +121,6 @@ func TestALongAbsenceIsAGap(t *testing.T) {
 	require.True(t, c.Closed())
 }
 
-func TestACallerOfCeleryIsClosedIfAFailureDelaysItsSubscription(t *testing.T) {
-	s := newScript(t)
-	c := talk{s.Open(), s}
-	c.say("SUBSCRIBE celery-task-meta-1")
-	c.greetFollowing()
-	c.cut()
-	require.False(t, c.Closed(), "it could not read its result yet")
-	c.greetFollowing()
-	require.True(t, c.Closed())
-}
-
 func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
 	for delay := time.Duration(0); delay < 2*time.Second; delay += proxy.ProbeInterval {
 		s := newScript(t)

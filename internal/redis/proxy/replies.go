@@ -81,6 +81,10 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	cmd := c.queue[0]
+	if cmd.delayed {
+		c.closeCaller()
+		return
+	}
 	if len(cmd.args) == 2 || len(cmd.args) == 1 && len(c.state.subscribed[kind]) == 0 {
 		c.dequeue()
 		c.link.failures = 0

@@ -104,9 +104,13 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 	if limit := b.memory.Limit(mempool.Subscriptions); b.memory.Used(mempool.Subscriptions)+size > limit {
 		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", limit)
 	}
+	followsAt := 0
+	if len(s.Cursor) > 0 {
+		followsAt = len(names) - 1 // the replay covers all names
+	}
 	for i, name := range names {
 		b.add(s, kind, string(name))
-		if i == 0 {
+		if i == followsAt {
 			b.follow(s)
 		}
 		confirm(s.confirmation(kind, "subscribe", resp.AppendBulk(nil, name)))

@@ -65,6 +65,25 @@ func TestASubscriberMissesNoKindOfMessage(t *testing.T) {
 	}
 }
 
+func TestACallerOfCeleryMissesNoResultWhileItConnectsAgain(t *testing.T) {
+	const first, second = "celery-task-meta-1", "celery-task-meta-2"
+	scenario(t, 3, func(r *rig, _ *app) {
+		caller := r.connect()
+		caller.do("PING")
+		r.gates[0].set(func() { r.gates[0].mute = true })
+		caller.send("SUBSCRIBE " + first)
+		r.Stop(0)
+		for err := error(nil); err == nil; { // until the proxy closes it
+			_, err = caller.in.ReadReply()
+		}
+
+		dial(r.t, r.Addrs[2]).do("PUBLISH " + first + " 1; MULTI; PUBLISH " + second + " 2; EXEC")
+		caller = r.connect()
+		caller.send("SUBSCRIBE " + first + " " + second)
+		caller.hears(" 1 2 ") // between the confirmations
+	})
+}
+
 func TestAQuietSubscriberResumesAfterOtherMessagesHaveExpired(t *testing.T) {
 	virtual(t)
 	scenario(t, 3, func(r *rig, admin *app) {

@@ -1,0 +1,60 @@
+package proxy_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/resume"
+)
+
+const result = "celery-task-meta-1"
+
+// closeDelayedCaller lets a failure delay a subscription to a result, which then begins behind a message.
+func (s *script) closeDelayedCaller(behind uint64) {
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE " + result)
+	c.greetFollowing()
+	c.cut()
+	c.greetFollowing()
+	require.False(s.tb, c.Closed(), "it has no cursor yet")
+	c.answer("(?s)DISKV.FOLLOW .* SUBSCRIBE "+result, position(behind, behind), push("subscribe", result, "1"))
+	c.hears(".*")
+	require.True(s.tb, c.Closed())
+}
+
+// subscribe returns a new connection that subscribes to a channel, and its requests to the member.
+func (s *script) subscribe(channel string) (talk, string) {
+	c := talk{s.Open(), s}
+	c.say("SUBSCRIBE " + channel)
+	c.greetFollowing()
+	requests, _ := c.TakeRequests(nil)
+	return c, string(requests)
+}
+
+func cursorAt(n uint64) string { return string(resume.Cursor{numbered(n)}.Append(nil)) }
+
+func TestACallerOfCeleryGetsTheResultThatComesWhileItConnectsAgain(t *testing.T) {
+	s := newScript(t)
+	s.closeDelayedCaller(7)
+	c, requests := s.subscribe(result)
+	require.Contains(t, requests, cursorAt(7))
+	c.answer("", position(7, 0), push("message", result, "done"), mark(8), push("subscribe", result, "1"))
+	c.hears(".* done .*subscribe.*")
+	require.False(t, c.Closed())
+	require.Zero(t, s.Status().Gaps)
+}
+
+func TestTheCursorOfACallerServesOnlyResultsAndOnlyForAWhile(t *testing.T) {
+	s := newScript(t)
+	s.closeDelayedCaller(7)
+	s.closeDelayedCaller(9)
+	_, requests := s.subscribe(result)
+	require.Contains(t, requests, cursorAt(7), "the earlier one covers both callers")
+	_, requests = s.subscribe("news")
+	require.NotContains(t, requests, cursorAt(7))
+	s.pass(resume.KeepTime + time.Second)
+	_, requests = s.subscribe(result)
+	require.NotContains(t, requests, cursorAt(7))
+}
