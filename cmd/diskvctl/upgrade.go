@@ -28,6 +28,10 @@ type memberRelease struct {
 	Supports string `json:"supports"`
 }
 
+func (m memberRelease) supportsOtherThan(level string) bool {
+	return m.Supports != "" && m.Supports != "unknown" && m.Supports != level
+}
+
 func (a *app) upgrade() *cobra.Command {
 	return cli.Parent(&cobra.Command{Use: "upgrade", Short: "Show or finish the rolling upgrade of a group"},
 		&cobra.Command{
@@ -75,9 +79,12 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 	}
 	return a.Result(s, func() {
 		silent := slices.IndexFunc(members, func(m member) bool { return m.err != nil })
+		ahead := slices.IndexFunc(s.Members, func(m memberRelease) bool { return m.supportsOtherThan(s.Level) })
 		switch {
 		case s.Next == s.Level && silent >= 0:
 			a.Printf("feature level %s: the release at %s is unknown, and so is whether an upgrade is pending\n", s.Level, members[silent].address)
+		case s.Next == s.Level && ahead >= 0:
+			a.Printf("feature level %s: only some members support %s, so upgrade the others\n", s.Level, s.Members[ahead].Supports)
 		case s.Next == s.Level:
 			a.Printf("feature level %s: every member supports it, and no upgrade is pending\n", s.Level)
 		default:

@@ -30,3 +30,18 @@ func TestUpgrade(t *testing.T) {
 		require.Eventually(t, says("feature level "+next.String()+": every member supports it"), time.Minute, 10*time.Millisecond)
 	})
 }
+
+func TestAnUpgradeOfSomeMembersIsNotCalledComplete(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		next := release.Current + 1
+		g := inproc.Start(t, 3)
+		g.Stop(0)
+		g.Options[0].Replica.Level = next
+		g.Run(0)
+		g.AwaitReady()
+		do := at(t, g.Addrs[1])
+		require.Eventually(t, func() bool {
+			return strings.Contains(do("upgrade", "status").stdout, "only some members support "+next.String())
+		}, time.Minute, 10*time.Millisecond)
+	})
+}
