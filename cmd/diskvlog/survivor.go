@@ -35,7 +35,10 @@ on another machine, give the file that --out has written there.`,
 				}
 				all = append(all, l)
 			}
-			if out != "" && describesMember(&all[0]) {
+			if out != "" && !describesMember(&all[0]) {
+				return fmt.Errorf("%s has nothing of a member: check the path, or leave this member out if its disk is new", args[0])
+			}
+			if out != "" {
 				return saveSurvivor(all[0], out)
 			}
 			best, err := survivor.Choose(all)

@@ -56,7 +56,9 @@ func TestDamagedDataOfAnotherMachineGetsAWarning(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		damaged, saved := formatted(t), filepath.Join(t.TempDir(), "saved")
 		require.NoError(t, os.Remove(filepath.Join(damaged, "IDENTITY")))
-		require.Equal(t, cli.ExitFailure, call("", "survivor", t.TempDir(), "--out", saved).status)
+		empty := call("", "survivor", t.TempDir(), "--out", saved)
+		require.Equal(t, cli.ExitFailure, empty.status)
+		require.Contains(t, empty.stderr, "leave this member out")
 		require.Equal(t, cli.ExitOK, call("", "survivor", damaged, "--out", saved).status)
 		require.Contains(t, call("", "survivor", formatted(t), saved).stderr, "the damaged data of "+saved+" may have later writes")
 	})
