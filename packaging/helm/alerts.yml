@@ -359,4 +359,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The group of the proxy {{ $labels.instance }} has a feature level below 0.6, so a failover can fail its writes."
-          description: Upgrade all members. diskvctl upgrade shows what the group waits for.
+          description: Upgrade all members. diskvctl upgrade status shows what the group waits for.
