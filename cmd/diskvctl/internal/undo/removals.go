@@ -407,7 +407,7 @@ func (u *Undo) noteReleases() {
 	if keys == 0 {
 		return
 	}
-	text := fmt.Sprintf("a removal that finds nothing leaves no trace, so locks, sessions or jobs that clients have released since the loss return too: check %s", cli.Count(keys, "key"))
+	text := fmt.Sprintf("locks, sessions or jobs that clients have released since the loss return too, because the log cannot show the removal of an absent key: check %s", cli.Count(keys, "key"))
 	names := slices.SortedFunc(maps.Keys(likely), func(a, b string) int { return cmp.Or(likely[a]-likely[b], strings.Compare(a, b)) })
 	if len(names) == 0 {
 		u.tally.find(Finding{Text: text}.risking(Released, keys))
