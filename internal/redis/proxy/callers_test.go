@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -52,9 +53,58 @@ func TestTheCursorOfACallerServesOnlyResultsAndOnlyForAWhile(t *testing.T) {
 	s.closeDelayedCaller(9)
 	_, requests := s.subscribe(result)
 	require.Contains(t, requests, cursorAt(7), "the earlier one covers both callers")
+	require.NotContains(t, requests, cursorAt(9))
 	_, requests = s.subscribe("news")
 	require.NotContains(t, requests, cursorAt(7))
 	s.pass(resume.KeepTime + time.Second)
 	_, requests = s.subscribe(result)
 	require.NotContains(t, requests, cursorAt(7))
+}
+
+// read returns a new connection that sends a command.
+func (s *script) read(line string) talk {
+	c := talk{s.Open(), s}
+	c.say(line)
+	c.greetFollowing()
+	return c
+}
+
+func TestAReadOfAResultWaitsForItsSubscription(t *testing.T) {
+	for _, replies := range [][]string{{position(1, 1), push("subscribe", result, "1")}, {"-NOPERM no"}} {
+		s := newScript(t)
+		subscriber, _ := s.subscribe(result)
+		get, mget := s.read("GET "+result), s.read("MGET other "+result)
+		get.answer("")
+		mget.answer("")
+		s.read("GET celery-task-meta-2").answer("GET .*")
+
+		subscriber.answer("", replies...)
+		get.answer("GET " + result)
+		mget.answer("MGET .*")
+		require.False(t, subscriber.Closed())
+	}
+}
+
+func TestAReadOfAResultWaitsForNoCallerThatHasLeft(t *testing.T) {
+	s := newScript(t)
+	subscriber, _ := s.subscribe(result)
+	get := s.read("GET " + result)
+	get.answer("")
+	s.pass(time.Second)
+	subscriber.Gone()
+	subscriber.cut()
+	get.answer("GET " + result)
+}
+
+func TestACallerThatReadsNoMessagesHoldsUpNoReadButIsClosed(t *testing.T) {
+	s := newScript(t)
+	subscriber := s.follower("celery-task-meta-0")
+	subscriber.answer("", push("message", "celery-task-meta-0", strings.Repeat("x", 2<<20)), mark(2))
+	subscriber.say("SUBSCRIBE " + result)
+	s.read("GET " + result).answer("GET " + result)
+
+	subscriber.Wrote(len(subscriber.TakeOutput(nil)))
+	subscriber.answer("SUBSCRIBE "+result, push("subscribe", result, "2"))
+	subscriber.hears(".*")
+	require.True(t, subscriber.Closed())
 }

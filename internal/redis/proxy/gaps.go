@@ -52,8 +52,8 @@ func (c *Conn) endAbsence() {
 	}
 	gap := c.absence.gap
 	c.absence = absence{}
-	if c.link.cause != "" {
-		c.noteDelayedResults()
+	if c.link.cause != "" && len(c.caller.unconfirmed) > 0 {
+		c.caller.delayed = true
 	}
 	if gap && c.awaitsResult() {
 		c.closeCaller()

@@ -81,9 +81,12 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	cmd := c.queue[0]
-	if cmd.delayed {
+	if begins && c.caller.delayed {
 		c.closeCaller()
 		return
+	}
+	if begins {
+		c.caller.confirm(stringOf(name))
 	}
 	if len(cmd.args) == 2 || len(cmd.args) == 1 && len(c.state.subscribed[kind]) == 0 {
 		c.dequeue()
