@@ -23,6 +23,8 @@ import (
 type Service interface {
 	// Take receives the next command, or the error that the input had in its place. It never blocks.
 	Take(args [][]byte, err error)
+	// OnlyPushes reports whether that command follows no batch, and is answered by messages unless it is refused.
+	OnlyPushes() bool
 	// Do answers that command, or adds it to the batch.
 	Do()
 	// Finish answers the batch.
@@ -143,7 +145,7 @@ func (c *Conn) Serve() {
 			if c.service.AwaitMore() {
 				continue
 			}
-			flushed := c.Out.Flush()
+			flushed := c.Out.detached || c.Out.Flush()
 			if !flushed || c.quitting {
 				return
 			}
@@ -160,9 +162,7 @@ func (c *Conn) Serve() {
 		if c.leaving.Load() {
 			break
 		}
-		c.Out.LockWriter()
-		c.Out.TakePushes()
-		c.service.Do()
+		c.do()
 		c.taken = false
 		c.endCommand()
 		if c.Out.Mark() >= FlushBytes || !c.Owns(c.Out.Len()) {
@@ -182,6 +182,17 @@ func (c *Conn) Serve() {
 	if flushed && c.garbled {
 		c.In.drain()
 	}
+}
+
+// do lets the service handle its command.
+func (c *Conn) do() {
+	if c.mayDetach() {
+		c.doDetached()
+		return
+	}
+	c.Out.LockWriter()
+	c.Out.TakePushes()
+	c.service.Do()
 }
 
 // Release frees the memory of a connection after Serve. The caller closes the socket.

@@ -100,6 +100,8 @@ func (e *echo) Batch() (int, node.Input) {
 	return len(e.batch), func(*replica.Replica) { e.conn.BatchDone() }
 }
 
+func (e *echo) OnlyPushes() bool { return false }
+
 func (e *echo) WantsMore() bool { return false }
 func (e *echo) AwaitMore() bool { return false }
 func (e *echo) Pollable() bool  { return true }

@@ -15,17 +15,19 @@ const FlushBytes = 64 << 10
 
 // Output holds the replies and messages that have not left yet. A position in it is valid until the next Send or Flush.
 type Output struct {
-	conn        *Conn
-	pool        *Pool
-	buf         []byte
-	staged      spoolQueue // precedes buf
-	loan        loan
-	debt        debt
-	kept        int           // capacity of buf that outlasts a write, if above keptOutput
-	seenAt      time.Duration // uptime at which TimeWait has first found the present replies; 0: it has not
-	pushes      pushQueue
-	beforeWrite func() // runs once; guarded by pushes.sending
-	torn        bool   // a write has failed, so the client would take further bytes for the rest of its reply; the same guard
+	conn     *Conn
+	pool     *Pool
+	buf      []byte
+	staged   spoolQueue // precedes buf
+	loan     loan
+	debt     debt
+	kept     int           // capacity of buf that outlasts a write, if above keptOutput
+	seenAt   time.Duration // uptime at which TimeWait has first found the present replies; 0: it has not
+	pushes   pushQueue
+	detached bool // see detached.go
+	torn     bool // a write has failed, so the client would take further bytes for the rest of its reply; guarded by pushes.sending
+
+	beforeWrite atomicptr.To[func()] // runs once
 
 	unsent  atomic.Int64 // the client's part of [Env.Unsent]
 	owed    atomic.Int64 // its part of [Pool.Owed]
@@ -146,15 +148,12 @@ func (o *Output) trySend() bool {
 }
 
 // BeforeNextWrite keeps all further replies and messages from the client until wait has returned. Of several
-// calls before one write, the last one counts.
-func (c *Conn) BeforeNextWrite(wait func()) {
-	c.Out.LockWriter()
-	c.Out.beforeWrite = wait
-}
+// calls before one write, the last one counts. It never blocks, and the wait may begin at once.
+func (c *Conn) BeforeNextWrite(wait func()) { atomicptr.Store(&c.Out.beforeWrite, &wait) }
 
 func (o *Output) prepareWrite() {
-	if wait := o.beforeWrite; wait != nil {
-		o.beforeWrite = nil
+	if atomicptr.Load(&o.beforeWrite) != nil {
+		wait := *atomicptr.Swap(&o.beforeWrite, nil)
 		wait()
 	}
 }

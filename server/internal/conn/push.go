@@ -16,7 +16,7 @@ const maxBacklog = 32 << 20
 // Only the holder of sending writes to the connection. The client's goroutine holds it
 // from the arrival of a command until the reply has left, and while a poller has the client. So a message
 // never splits a reply, and never overtakes the reply to an executed command. At other
-// times a temporary goroutine sends the messages.
+// times a temporary goroutine sends the messages. detached.go has an exception.
 //
 // A command may wait many seconds for a leader, and a cache must not keep old values meanwhile. So a client that
 // gets invalidations gives up sending while its commands are not executed; see [Output.LetPushesPass].
@@ -178,6 +178,10 @@ func (o *Output) LockWriter() {
 		q.sending.Lock()
 	}
 	q.held = true
+	if o.detached { // the answers to the detached commands come first
+		o.detached = false
+		o.TakePushes()
+	}
 }
 
 func (o *Output) unlockWriter() {

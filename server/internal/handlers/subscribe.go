@@ -49,8 +49,10 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 		c.member.keeping.begin(c.member)
 	}
 	c.member.subscriptionOrder.await(c)
-	holdConfirmations(c)
-	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) { confirm(c, m) })
+	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) {
+		holdConfirmations(c)
+		confirm(c, m)
+	})
 	if refusal != "" {
 		c.fail(refusal)
 	}

@@ -60,7 +60,7 @@ func (w *Replies) withinReply() bool { return w.capturing || w.session.InExec }
 
 // takePushes appends the messages that precede the next command of a listener. All executed commands have their replies.
 func (w *Replies) takePushes() {
-	if !w.session.Listens() || w.withinReply() {
+	if !w.session.Listens() || w.withinReply() || w.out.Detached() {
 		return
 	}
 	w.catchUpBriefly()
@@ -80,8 +80,22 @@ func (m *Member) inOwnGroup(p *kv.Prepared) bool { return !p.Keyed || m.Router.V
 
 // changesListening reports whether a command decides which messages its client gets.
 func changesListening(cmd *command.Command) bool {
+	return changesSubscriptions(cmd) || cmd.Handler == "client|tracking"
+}
+
+func changesSubscriptions(cmd *command.Command) bool {
 	const subscription = kv.PubSub | kv.WhileSubscribed
-	return cmd.Spec.Flags&subscription == subscription || cmd.Handler == "client|tracking"
+	return cmd.Spec.Flags&subscription == subscription
+}
+
+// OnlyPushes implements [conn.Service]. A proxy would gain nothing, because it awaits its confirmations. Without a directory,
+// only the writer holds a confirmation back.
+func (p *Pipeline) OnlyPushes() bool {
+	if p.err != nil || p.next.Spec == nil || !changesSubscriptions(&p.next) {
+		return false
+	}
+	follows := p.session.Tx.Open || len(p.executor.batch.reqs) > 0
+	return !follows && !p.session.Relay && p.member.Subscribers.Directory.Active()
 }
 
 const (

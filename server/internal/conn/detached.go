@@ -1,0 +1,33 @@
+package conn
+
+import "bytes"
+
+// In Redis a SUBSCRIBE begins when it arrives, and programs such as Celery rely on that without awaiting its confirmation. Here the writer
+// can be busy for long: the client may have unread messages, and a confirmation waits for the other members. So a command that only
+// queues messages runs detached, which is without the writer. The goroutine that drains the queue sends them.
+//
+// A long pipeline still waits for the writer. Its confirmations would otherwise fill the queue, and end the connection.
+
+// mayDetach reports whether the present command can run so.
+func (c *Conn) mayDetach() bool {
+	if c.Out.pushes.held || c.Out.Mark() > 0 || !c.service.OnlyPushes() {
+		return false
+	}
+	return c.In.reader.Buffered() < c.bufferBytes()/2
+}
+
+// doDetached runs it. A refusal takes the writer after all, and follows the queued messages.
+func (c *Conn) doDetached() {
+	o := &c.Out
+	o.detached = true
+	c.service.Do()
+	if o.detached && o.Len() > 0 {
+		refusal := bytes.Clone(o.buf)
+		o.Truncate(0)
+		o.LockWriter()
+		o.Append(refusal)
+	}
+}
+
+// Detached reports whether the commands since the last flush have left all output to the queue of messages.
+func (o *Output) Detached() bool { return o.detached }
