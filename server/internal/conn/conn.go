@@ -145,7 +145,7 @@ func (c *Conn) Serve() {
 			if c.service.AwaitMore() {
 				continue
 			}
-			flushed := c.Out.detached || c.Out.Flush()
+			flushed := c.Out.endRound()
 			if !flushed || c.quitting {
 				return
 			}

@@ -31,3 +31,11 @@ func (c *Conn) doDetached() {
 
 // Detached reports whether the commands since the last flush have left all output to the queue of messages.
 func (o *Output) Detached() bool { return o.detached }
+
+// endRound flushes, unless the commands were detached. It returns false after an error.
+func (o *Output) endRound() bool {
+	if o.detached {
+		return true
+	}
+	return o.Flush()
+}
