@@ -23,17 +23,20 @@ func TestUnreadMessagesDelayNoSubscription(t *testing.T) {
 		}
 		require.NoError(t, s.SendRaw("SUBSCRIBE a\r\n", 0))
 		c.awaitExactly("1", "PUBLISH a first")
-		require.NoError(t, s.SendRaw("UNSUBSCRIBE a\r\nSUBSCRIBE b\r\nPSUBSCRIBE "+strings.Repeat("*", 1025)+"\r\nPING\r\n", 0))
+		require.NoError(t, s.SendRaw("UNSUBSCRIBE a\r\nPSUBSCRIBE "+strings.Repeat("*", 1025)+"\r\nPING\r\nSUBSCRIBE b\r\n", 0))
 		c.awaitExactly(`["a" 0 "b" 1]`, "PUBSUB NUMSUB a b")
+		require.NoError(t, s.SendRaw("RESET\r\n", 0))
 
 		for range unread {
 			s.awaitPayload(payload)
 		}
-		for _, want := range []string{`["subscribe" "a" 2]`, `["message" "a" "first"]`, `["unsubscribe" "a" 1]`, `["subscribe" "b" 2]`} {
+		for _, want := range []string{`["subscribe" "a" 2]`, `["message" "a" "first"]`, `["unsubscribe" "a" 1]`} {
 			s.awaitPush(want)
 		}
 		require.Contains(t, string(s.message().Str), "1024 bytes at most")
-		s.awaitPush(`["pong" ""]`)
+		for _, want := range []string{`["pong" ""]`, `["subscribe" "b" 2]`, "RESET"} {
+			s.awaitPush(want)
+		}
 	})
 }
 

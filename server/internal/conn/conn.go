@@ -23,8 +23,8 @@ import (
 type Service interface {
 	// Take receives the next command, or the error that the input had in its place. It never blocks.
 	Take(args [][]byte, err error)
-	// OnlyPushes reports whether that command follows no batch, and is answered by messages unless it is refused.
-	OnlyPushes() bool
+	// Detachable reports whether that command follows no batch, and is answered at once, by messages or by a short reply.
+	Detachable() bool
 	// Do answers that command, or adds it to the batch.
 	Do()
 	// Finish answers the batch.

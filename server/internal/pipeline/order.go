@@ -60,10 +60,14 @@ func (w *Replies) withinReply() bool { return w.capturing || w.session.InExec }
 
 // takePushes appends the messages that precede the next command of a listener. All executed commands have their replies.
 func (w *Replies) takePushes() {
-	if !w.session.Listens() || w.withinReply() || w.out.Detached() {
+	if !w.session.Listens() || w.withinReply() {
 		return
 	}
 	w.catchUpBriefly()
+	if w.out.Detached() { // its answer follows them in the queue
+		w.session.Broker.Flush()
+		return
+	}
 	w.out.LockWriter()
 	w.collectPushes()
 	w.out.TakePushes()
@@ -88,10 +92,19 @@ func changesSubscriptions(cmd *command.Command) bool {
 	return cmd.Spec.Flags&subscription == subscription
 }
 
-// OnlyPushes implements [conn.Service]. A proxy would gain nothing, because it awaits its confirmations. Without a directory,
+// isHealthCheck reports whether a command is a subscriber's PING, with a short argument at most.
+func (p *Pipeline) isHealthCheck(cmd *command.Command) bool {
+	const longest = 256
+	return cmd.Handler == "ping" && len(cmd.Args[len(cmd.Args)-1]) <= longest && p.session.Subscribed()
+}
+
+// Detachable implements [conn.Service]. A proxy would gain nothing, because it awaits its confirmations. Without a directory,
 // only the writer holds a confirmation back.
-func (p *Pipeline) OnlyPushes() bool {
-	if p.err != nil || p.next.Spec == nil || !changesSubscriptions(&p.next) {
+func (p *Pipeline) Detachable() bool {
+	if p.err != nil || p.next.Spec == nil {
+		return false
+	}
+	if !changesSubscriptions(&p.next) && !p.isHealthCheck(&p.next) {
 		return false
 	}
 	follows := p.session.Tx.Open || len(p.executor.batch.reqs) > 0
