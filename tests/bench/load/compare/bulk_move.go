@@ -17,26 +17,24 @@ import (
 // shardData fills the last shards of a cluster, which then move back and forth between two groups.
 type shardData struct {
 	shards, mib int // at scale 1; another scale changes both, so the shards keep their size
-	// baselineShare divides both for the previous release, whose fixed pace would take minutes.
-	baselineShare int
 }
 
 var (
-	smallShards  = shardData{shards: shard.Count / 2, mib: 1024, baselineShare: 16}
-	largeShards  = shardData{shards: 4, mib: 256, baselineShare: 1}
+	smallShards  = shardData{shards: shard.Count / 2, mib: 1024}
+	largeShards  = shardData{shards: 4, mib: 256}
 	mediumShards = shardData{shards: 32, mib: 128}
 	tinyShards   = shardData{shards: shard.Count / 2, mib: 64}
 )
 
 const movedValueBytes = 1000
 
-// scaled returns the number of shards and their MiB, for a share of the data. Group 2 has only half of all shards.
-func (d shardData) scaled(s settings, share int) (shards int, mib float64) {
-	return min(max(s.scaled(d.shards)/share, 1), shard.Count/2), float64(d.mib) * s.Scale / float64(share)
+// scaled returns the number of shards and their MiB. Group 2 has only half of all shards.
+func (d shardData) scaled(s settings) (shards int, mib float64) {
+	return min(max(s.scaled(d.shards), 1), shard.Count/2), float64(d.mib) * s.Scale
 }
 
 func (d shardData) amount(s settings) amount {
-	shards, mib := d.scaled(s, 1)
+	shards, mib := d.scaled(s)
 	return amount{Data: fmt.Sprintf("%s MiB in %s shards", count(mib), count(float64(shards)))}
 }
 
@@ -52,8 +50,8 @@ type cluster struct {
 	owner  int // of those shards: 1 or 2
 }
 
-// cluster starts a cluster of the programs in a directory, and fills it with a share of the data.
-func (d shardData) cluster(ctx context.Context, b *bench, name, programs string, share int) (*cluster, error) {
+// cluster starts a cluster of the programs in a directory, and fills it with the data.
+func (d shardData) cluster(ctx context.Context, b *bench, name, programs string) (*cluster, error) {
 	a, err := process.FreePorts(1 + 2*members)
 	if err != nil {
 		return nil, err
@@ -80,7 +78,7 @@ func (d shardData) cluster(ctx context.Context, b *bench, name, programs string,
 			return nil, err
 		}
 	}
-	shards, mib := d.scaled(b.settings, share)
+	shards, mib := d.scaled(b.settings)
 	if err := c.fill(ctx, shards, mib); err != nil {
 		return nil, err
 	}
@@ -166,11 +164,11 @@ func (d shardData) besideBaseline(ctx context.Context, b *bench) (*bulkResults, 
 	if b.baseline == "" {
 		return nil, errors.New("no --baseline: name the directory with diskvd and diskvctl of the previous release")
 	}
-	ours, err := d.cluster(ctx, b, "new", filepath.Dir(b.diskvd), 1)
+	ours, err := d.cluster(ctx, b, "new", filepath.Dir(b.diskvd))
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := d.cluster(ctx, b, "old", b.baseline, d.baselineShare)
+	theirs, err := d.cluster(ctx, b, "old", b.baseline)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +180,7 @@ func (d shardData) besideBaseline(ctx context.Context, b *bench) (*bulkResults, 
 
 // latencyOfMove writes to all shards through group 2, which forwards at least half of the writes at any time.
 func (d shardData) latencyOfMove(ctx context.Context, b *bench) (*bulkResults, error) {
-	c, err := d.cluster(ctx, b, "new", filepath.Dir(b.diskvd), 1)
+	c, err := d.cluster(ctx, b, "new", filepath.Dir(b.diskvd))
 	if err != nil {
 		return nil, err
 	}
