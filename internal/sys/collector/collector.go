@@ -22,6 +22,7 @@ import (
 
 	"diskv/internal/data/piece"
 	"diskv/internal/state/sizing"
+	"diskv/internal/sys/host"
 )
 
 const (
@@ -49,6 +50,7 @@ func Configured() bool { return processLimit.Load() != 0 }
 // Configure sets the memory limit of the process in bytes, and adapts the collector's
 // target from now on. GOMEMLIMIT and GOGC in the environment override one of these each.
 func Configure(limit int64) {
+	host.ReleaseProgram()
 	processLimit.Store(limit)
 	Limit(limit)
 	piece.DelayLargeBuffers(processBuffers.begin)
