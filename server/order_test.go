@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -93,6 +94,37 @@ func TestMessageFollowsItsPublishersWritesAtEachMember(t *testing.T) {
 				}
 				subscriber.exchangeAll("RESET")
 			}
+		}
+	})
+}
+
+func TestMessagesWaitForWritesAgainAfterALag(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		leader, follower := g.leader(), g.follower()
+		publisher, subscriber := g.served(leader), g.tracked(follower, "")
+		subscriber.exchangeAll("SUBSCRIBE first second")
+		link, _ := g.link(follower)
+		const orderPatience = 200 * time.Millisecond
+		holdLink := func() time.Duration {
+			start := time.Now()
+			require.Equal(t, "0", link.do("DISKV.MEMBER AFTER 1000000"))
+			return time.Since(start)
+		}
+
+		resume := g.stall(leader)
+		first, second := holdLink(), holdLink()
+		if !bubble.Real {
+			require.GreaterOrEqual(t, first, orderPatience)
+			require.Less(t, second, orderPatience, "a member that lags holds up no further message")
+		}
+		resume()
+		time.Sleep(orderPatience)
+
+		for range 10 {
+			publisher.pipeline("MULTI", "PUBLISH first m", "EXEC", "PUBLISH second m")
+			requireInOrder(t, subscriber, `>message "first"`, `>message "second"`)
 		}
 	})
 }

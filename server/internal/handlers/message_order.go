@@ -13,21 +13,17 @@ import (
 // subscribers before the messages and invalidations of its publisher's earlier writes. So DISKV.MEMBER AFTER precedes it on the
 // link, and holds that link until this member has applied those writes.
 
-const (
-	// orderPatience is the longest wait for these writes. It is shorter than the publisher's wait for this member.
-	orderPatience = 200 * time.Millisecond
-	// orderPause is the time without such waits after one has failed. A member that lags must still deliver messages.
-	orderPause = 10 * time.Second
-)
+// orderPatience is the longest wait for these writes. It is shorter than the publisher's wait for this member.
+const orderPatience = 200 * time.Millisecond
 
 // messageOrder is the state of those waits at one member.
 type messageOrder struct {
-	pausedUntil atomic.Int64 // uptime
+	lagging atomic.Bool // the member needs more than orderPatience, and must still deliver messages
 }
 
 // await returns when the member has applied a slot, or has given up.
 func (o *messageOrder) await(m *Member, slot paxos.Slot) {
-	if !m.Broker.Listens() || m.Node.Uptime() < time.Duration(o.pausedUntil.Load()) {
+	if !m.Broker.Listens() || o.lagging.Load() {
 		return
 	}
 	var applied paxos.Slot
@@ -36,8 +32,28 @@ func (o *messageOrder) await(m *Member, slot paxos.Slot) {
 		return
 	}
 	caughtUp := m.CatchUp(orderPatience)
-	if !caughtUp {
-		o.pausedUntil.Store(int64(m.Node.Uptime() + orderPause))
+	if caughtUp {
+		return
+	}
+	if watched := o.lagging.Swap(true); !watched {
+		go o.watchLag(m)
+	}
+}
+
+// watchLag lets messages wait again as soon as such a wait would succeed.
+func (o *messageOrder) watchLag(m *Member) {
+	defer o.lagging.Store(false)
+	for {
+		retry := time.After(orderPatience)
+		caughtUp := m.CatchUp(orderPatience)
+		if caughtUp {
+			return
+		}
+		select {
+		case <-retry:
+		case <-m.Node.Done():
+			return
+		}
 	}
 }
 
