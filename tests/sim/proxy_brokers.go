@@ -155,7 +155,7 @@ func (b *broker) deliver(label resume.Label, channel, payload string) {
 	b.reportNews()
 	stream, number := parsePayload(payload)
 	b.seen[stream] = max(b.seen[stream], number)
-	m := resume.Message{Label: label, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload)}
+	m := resume.Message{Label: label, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload), Arrived: b.s.w.now}
 	for _, l := range b.followers {
 		if copies := l.subs.appendCopies(nil, &m); len(copies) > 0 {
 			l.answer(copies)
@@ -199,7 +199,9 @@ func (l *link) subscribe(prefix relay.Prefix, topic string) {
 		out = from.AppendFrame(out)
 		begun := len(out)
 		for _, m := range missed {
-			out = s.appendCopies(out, m)
+			if copies := s.appendCopies(nil, m); len(copies) > 0 {
+				out = append(resume.AppendAge(out, l.s.w.now-m.Arrived), copies...)
+			}
 		}
 		if len(out) > begun {
 			l.s.w.mark("proxy: messages replayed")

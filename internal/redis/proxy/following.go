@@ -1,6 +1,9 @@
 package proxy
 
 import (
+	"slices"
+	"time"
+
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resume"
 )
@@ -14,6 +17,9 @@ type following struct {
 	resumes  bool   // it will replay, so the messages before its first position would come twice
 	marked   bool   // that position has come, and a mark follows each message
 	held     []byte // the copies of the next message
+
+	replayed    bool          // that message has come with its age
+	publishedBy time.Duration // by that age, at the latest
 }
 
 // resubscribe appends the commands that begin the subscriptions again. The last one asks for the replay.
@@ -24,10 +30,11 @@ func (c *Conn) resubscribe() {
 	l.requests = c.state.appendSubscriptions(l.requests, &last)
 }
 
-// takeMessage takes a copy of a published message.
-func (c *Conn) takeMessage(push []byte) {
+// takeMessage takes a copy of a published message, with its first word and the rest.
+func (c *Conn) takeMessage(push, word, rest []byte) {
 	f := &c.link.following
 	switch {
+	case f.replayed && c.subscribedAfter(f.publishedBy, word, rest):
 	case f.marked:
 		f.held = append(f.held, push...)
 	case !f.resumes:
@@ -35,7 +42,19 @@ func (c *Conn) takeMessage(push []byte) {
 	}
 }
 
-// takeFrame takes a mark or a position.
+// messageWords has the first word of a message for each of subscribeWords.
+var messageWords = []string{"message", "pmessage", "smessage"}
+
+// subscribedAfter reports whether the application has asked for the subscription of a copy after some time. A caller of Celery
+// wants earlier results too.
+func (c *Conn) subscribedAfter(published time.Duration, word, rest []byte) bool {
+	const drift = 10 * time.Millisecond // of two clocks, within the age of a kept message
+	name, _ := cutFrame(rest)
+	asked, is := c.state.subscribed[slices.Index(messageWords, string(word))][string(stringOf(name))]
+	return is && asked > published+drift && !isResult(stringOf(name))
+}
+
+// takeFrame takes a mark, an age or a position.
 func (c *Conn) takeFrame(push []byte) {
 	frame, err := resume.ParseFrame(push)
 	switch {
@@ -43,6 +62,9 @@ func (c *Conn) takeFrame(push []byte) {
 		c.breakLink("the member has sent a malformed position")
 	case frame.IsMark:
 		c.takeMark(frame.Label)
+	case frame.IsAge:
+		c.link.following.replayed = true
+		c.link.following.publishedBy = c.now - frame.Age
 	default:
 		c.takePosition(frame.Position)
 	}
@@ -58,9 +80,10 @@ func (c *Conn) takeMark(label resume.Label) {
 	f.dropHeld()
 }
 
-// dropHeld forgets the held copies, and keeps only a small buffer.
+// dropHeld forgets the held copies and their age, and keeps only a small buffer.
 func (f *following) dropHeld() {
 	const small = 512
+	f.replayed = false
 	f.held = f.held[:0]
 	if cap(f.held) > small {
 		f.held = nil

@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -107,6 +108,26 @@ func TestEachMemberIsAskedForMissedMessages(t *testing.T) {
 		c.hears([]string{".* 2", ""}[gaps])
 		require.EqualValues(t, gaps, s.Status().Gaps)
 	}
+}
+
+func TestAReplayBringsNoMessageFromBeforeTheSubscription(t *testing.T) {
+	aged := func(age time.Duration, n uint64, copies ...string) string {
+		return string(resume.AppendAge(nil, age)) + strings.Join(copies, "") + mark(n)
+	}
+	s := newScript(t)
+	c := s.follower("c")
+	s.pass(2 * time.Second)
+	c.say("PSUBSCRIBE *")
+	c.answer("PSUBSCRIBE .", push("psubscribe", "*", "2"))
+	c.hears(".*")
+	c.cut()
+	c.greetFollowing()
+	c.answer("(?s).*DISKV.FOLLOW .+ psubscribe .", push("subscribe", "c", "1"), position(1, 1),
+		aged(3*time.Second, 2, push("message", "c", "before"), push("pmessage", "*", "c", "before")),
+		aged(time.Second, 3, push("message", "c", "between"), push("pmessage", "*", "c", "between")),
+		push("psubscribe", "*", "2"), push("pmessage", "*", "d", "after"), mark(4))
+	c.hears(`\*3 \$7 message \$1 c \$7 between \*4 \$8 pmessage \$1 \* \$1 d \$5 after`)
+	require.Zero(t, s.Status().Gaps)
 }
 
 func TestALongAbsenceIsAGap(t *testing.T) {

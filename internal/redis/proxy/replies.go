@@ -58,7 +58,7 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	if isMessage(stringOf(first), rest) {
-		c.takeMessage(push)
+		c.takeMessage(push, stringOf(first), rest)
 		return
 	}
 	kind, begins := confirmation(stringOf(first))
@@ -67,7 +67,7 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	name, _ := cutFrame(rest)
-	if begins && !c.state.subscribed[kind][string(stringOf(name))] && !c.maySubscribe(stringOf(name)) {
+	if begins && !c.state.isSubscribed(kind, stringOf(name)) && !c.maySubscribe(stringOf(name)) {
 		c.giveUp("ERR", "the names of all subscriptions would exceed half of the proxy's --max-buffers: raise it, or subscribe to fewer channels")
 		return
 	}
@@ -76,11 +76,12 @@ func (c *Conn) takePush(push []byte) {
 		return
 	}
 	c.link.following.dropHeld() // RESET may have discarded a mark
-	c.state.noteSubscription(kind, begins, stringOf(name))
 	if c.sent == 0 || c.queue[0].verb != subscription {
+		c.state.noteSubscription(kind, begins, stringOf(name), 0)
 		return
 	}
 	cmd := c.queue[0]
+	c.state.noteSubscription(kind, begins, stringOf(name), cmd.arrived)
 	if begins && c.caller.delayed {
 		c.closeCaller()
 		return

@@ -2,6 +2,8 @@ package resume
 
 import (
 	"bytes"
+	"encoding/binary"
+	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/wire"
@@ -17,25 +19,33 @@ type Progress struct {
 	Missed Seq // the last message that the member could not deliver
 }
 
-// Frame is a mark or a position on the link of a subscriber. Also in RESP2 it is a push with one string, which no message is:
+// Frame is a mark, an age or a position on the link of a subscriber. Also in RESP2 it is a push with one string, which no message is:
 //
 //	mark      'm'  Label
+//	age       'a'  8 nanoseconds
 //	position  'p'  for each source: ID of Latest, 8 number and 4 index of Missed
 type Frame struct {
 	IsMark   bool
+	IsAge    bool
 	Label    Label
+	Age      time.Duration
 	Position Position
 }
 
 const (
-	frameHead              = ">1\r\n$"
-	markKind, positionKind = 'm', 'p'
+	frameHead                       = ">1\r\n$"
+	markKind, ageKind, positionKind = 'm', 'a', 'p'
 )
 
 // AppendMark appends the frame that follows a message.
 func AppendMark(dst []byte, l Label) []byte {
 	var content [1 + MaxLabelBytes]byte
 	return appendFrame(dst, l.Append(append(content[:0], markKind)))
+}
+
+// AppendAge appends the frame that precedes a replayed message, with the time since the member has got it.
+func AppendAge(dst []byte, age time.Duration) []byte {
+	return appendFrame(dst, binary.LittleEndian.AppendUint64([]byte{ageKind}, uint64(age)))
 }
 
 // AppendFrame appends the frame of the position.
@@ -62,6 +72,9 @@ func ParseFrame(push []byte) (f Frame, err error) {
 	case markKind:
 		f.IsMark = true
 		f.Label = readLabel(r)
+	case ageKind:
+		f.IsAge = true
+		f.Age = time.Duration(r.Uint64())
 	case positionKind:
 		for r.Len() >= IDBytes+seqBytes && len(f.Position) < maxSources {
 			f.Position = append(f.Position, Progress{readID(r), readSeq(r)})

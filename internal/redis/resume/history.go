@@ -3,18 +3,20 @@ package resume
 import (
 	"iter"
 	"slices"
+	"time"
 )
 
 // Message is a published message. Its bytes never change.
 type Message struct {
 	Label
-	Shard   bool   // it was sent with SPUBLISH
-	Channel []byte // part of Body
-	Body    []byte // the channel and the payload in RESP
+	Shard   bool          // it was sent with SPUBLISH
+	Channel []byte        // part of Body
+	Body    []byte        // the channel and the payload in RESP
+	Arrived time.Duration // by the clock of the member
 }
 
 // entryBytes is the memory of a kept message beside its body, in a slice that is half full.
-const entryBytes = 240
+const entryBytes = 256
 
 // history is a queue of messages.
 type history struct {

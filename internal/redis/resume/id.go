@@ -13,7 +13,9 @@
 //
 //  1. A member delivers the messages of a source in their order. It reports each one that it lacks before it delivers the next.
 //  2. A subscriber has got every message up to its cursor that was published during its subscription, or a gap has been reported.
-//  3. The proxy passes on only messages behind the cursor. So none comes twice, and none is from before the subscription.
+//  3. The proxy passes on only messages behind the cursor. So none comes twice.
+//  4. A cursor begins at the position of a member, which may lack the last seconds of a source without knowing it. So a replayed message
+//     has its age, and the proxy drops one that is older than the subscription.
 //
 // Whatever cannot be proved counts as a gap. The package has no clock, socket or goroutine.
 package resume

@@ -3,6 +3,7 @@ package pubsub
 import (
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resume"
@@ -23,6 +24,7 @@ type keeper struct {
 	counted  int64 // bytes of the ring in that pool
 	announce func(id resume.ID, hasFollowers bool)
 
+	started   time.Time // of the clock for the ages of messages
 	ring      *resume.Ring
 	followers map[*Subscriber]struct{}
 	position  *push.Message
@@ -34,7 +36,7 @@ func newKeeper(memory *mempool.Pool) *keeper {
 	own := resume.FirstProcess + resume.Source(rand.Uint64()>>1)
 	return &keeper{
 		joined: make(chan struct{}, 1), memory: memory, announce: func(resume.ID, bool) {},
-		ring: resume.NewRing(own), followers: map[*Subscriber]struct{}{},
+		started: time.Now(), ring: resume.NewRing(own), followers: map[*Subscriber]struct{}{},
 	}
 }
 
@@ -141,6 +143,13 @@ func (k *keeper) track(s *Subscriber) {
 	k.update(s)
 }
 
+// tellAge precedes each copy of a replayed message. Only the first one needs the age.
+func (k *keeper) tellAge(s *Subscriber, m *resume.Message) {
+	if !s.unmarked {
+		s.Receiver.Push(frame(resume.AppendAge(nil, time.Since(k.started)-m.Arrived), 0))
+	}
+}
+
 // noteSent notes that a subscriber has got the present message.
 func (k *keeper) noteSent(s *Subscriber) {
 	if s.follows && !s.unmarked {
@@ -169,6 +178,7 @@ func (k *keeper) add(m resume.Message) {
 		k.ring.Add(m, 0)
 		return
 	}
+	m.Arrived = time.Since(k.started)
 	k.ring.Add(m, k.limit())
 	k.account()
 }

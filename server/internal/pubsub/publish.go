@@ -64,7 +64,7 @@ func (b *Broker) deliver(p *posted) (receivers int64) {
 type delivery struct {
 	resume.Message
 	payload   []byte      // until Body has it
-	only      *Subscriber // nil: all get it
+	only      *Subscriber // for whom it is replayed; nil: all get it
 	caused    push.Moment
 	receivers int64
 }
@@ -115,6 +115,7 @@ func (b *Broker) sendOn(t *topic, d *delivery, words ...string) {
 	m.Head2 = bytes.Clone(m.Head3)
 	m.Head2[0] = byte(resp.KindArray)
 	if d.only != nil {
+		b.keeper.tellAge(d.only, &d.Message)
 		b.sendTo(d.only, m, d)
 		return
 	}
