@@ -348,6 +348,25 @@ func TestAWriteWithoutSpaceForItsReplyIsKnownNotToHaveRun(t *testing.T) {
 	c.hears("-TRYAGAIN the command was not executed: for 30s the group has had no space.*")
 }
 
+func TestAWriteWithoutSpaceHasIdleSessionsAcknowledgedAgain(t *testing.T) {
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say("INCR a", "INCR b")
+	c.greet()
+	c.seed("1")
+	c.answer(".* ~1~1 1 INCR a; .* ~1~2 1 INCR b", "+"+strings.Repeat("x", 100), ":1")
+	s.pass(2 * time.Second)
+	s.receipts("DISKV.RELAY ACK ~1~1:1")
+	require.Zero(t, s.Status().Receipts)
+
+	c.say("INCR c")
+	c.answer("DISKV.OP.FRESH ~1~2 2 INCR c", "-"+relay.CannotHold)
+	s.pass(time.Second)
+	c.greet()
+	c.answer("DISKV.OP .* DISKV.REVOKE", ":0")
+	s.receipts("DISKV.RELAY ACK ~1~1:1")
+}
+
 func TestAProxyLeavesALowDiskForAMemberWithSpace(t *testing.T) {
 	s := newScript(t)
 	s.disks = map[string]string{"a": "low"}

@@ -76,6 +76,15 @@ func (s *shared) hurryReceipts() {
 	}
 }
 
+// repeatReceipts acknowledges the replies of the idle sessions again. A member that lags may have ignored even their last receipts.
+func (s *shared) repeatReceipts() {
+	for _, idle := range s.sessions.allIdle() {
+		if idle.receipt == nil && idle.replyBytes > smallReply {
+			s.acknowledge(idle, idle.replyBytes)
+		}
+	}
+}
+
 // renewReplies replaces the renewals, if that is due. A pop that waits has no reply.
 func (s *shared) renewReplies() {
 	if s.now < s.renewAt || !s.members.Ready() {

@@ -1,9 +1,12 @@
 package proxy
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"maps"
+	"slices"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -87,6 +90,13 @@ func (p *sessions) retire(now time.Duration) {
 func (p *sessions) forget() {
 	p.seeded = false
 	clear(p.idle)
+}
+
+// allIdle returns the idle sessions, in the order of their ids.
+func (p *sessions) allIdle() []*session {
+	all := slices.Concat(slices.Collect(maps.Values(p.idle))...)
+	slices.SortFunc(all, func(a, b *session) int { return bytes.Compare(a.id, b.id) })
+	return all
 }
 
 func (p *sessions) free() int { return maxSessions - p.used }

@@ -90,6 +90,7 @@ func (c *Conn) settle() {
 		}
 	}
 	if c.trouble.lacksSpace { // a shared session gets its receipt only now
+		c.repeatReceipts()
 		c.hurryReceipts()
 	}
 	if c.closing {
