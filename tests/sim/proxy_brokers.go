@@ -200,7 +200,7 @@ func (l *link) subscribe(prefix relay.Prefix, topic string) {
 		begun := len(out)
 		for _, m := range missed {
 			if copies := s.appendCopies(nil, m); len(copies) > 0 {
-				out = append(resume.AppendAge(out, l.s.w.now-m.Arrived), copies...)
+				out = append(resume.AppendAge(out, m.ID.Source, l.s.w.now-m.Arrived), copies...)
 			}
 		}
 		if len(out) > begun {

@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"slices"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -19,7 +18,7 @@ type following struct {
 	held     []byte // the copies of the next message
 
 	replayed    bool          // that message has come with its age
-	publishedBy time.Duration // by that age, at the latest
+	publishedBy time.Duration // see [dates.ofReplayed]
 }
 
 // resubscribe appends the commands that begin the subscriptions again. The last one asks for the replay.
@@ -42,18 +41,6 @@ func (c *Conn) takeMessage(push, word, rest []byte) {
 	}
 }
 
-// messageWords has the first word of a message for each of subscribeWords.
-var messageWords = []string{"message", "pmessage", "smessage"}
-
-// subscribedAfter reports whether the application has asked for the subscription of a copy after some time. A caller of Celery
-// wants earlier results too.
-func (c *Conn) subscribedAfter(published time.Duration, word, rest []byte) bool {
-	const drift = 10 * time.Millisecond // of two clocks, within the age of a kept message
-	name, _ := cutFrame(rest)
-	asked, is := c.state.subscribed[slices.Index(messageWords, string(word))][string(stringOf(name))]
-	return is && asked > published+drift && !isResult(stringOf(name))
-}
-
 // takeFrame takes a mark, an age or a position.
 func (c *Conn) takeFrame(push []byte) {
 	frame, err := resume.ParseFrame(push)
@@ -64,7 +51,7 @@ func (c *Conn) takeFrame(push []byte) {
 		c.takeMark(frame.Label)
 	case frame.IsAge:
 		c.link.following.replayed = true
-		c.link.following.publishedBy = c.now - frame.Age
+		c.link.following.publishedBy = c.dates.ofReplayed(frame.Source, c.now-frame.Age)
 	default:
 		c.takePosition(frame.Position)
 	}
@@ -76,6 +63,11 @@ func (c *Conn) takeMark(label resume.Label) {
 	inOrder := c.turns.Take(label.Turn)
 	if fresh && inOrder {
 		c.send(f.held)
+	}
+	if f.replayed {
+		c.dates.note(label.ID.Source, f.publishedBy)
+	} else {
+		c.dates.note(label.ID.Source, c.now)
 	}
 	f.dropHeld()
 }
@@ -105,6 +97,7 @@ func (c *Conn) takePosition(p resume.Position) {
 		return
 	}
 	c.cursor = cursor
+	c.dates.forget(c.now)
 	f.marked = true
 	if resumes {
 		c.absence.proved = !gap

@@ -110,11 +110,26 @@ func TestEachMemberIsAskedForMissedMessages(t *testing.T) {
 	}
 }
 
-func TestAReplayBringsNoMessageFromBeforeTheSubscription(t *testing.T) {
-	aged := func(age time.Duration, n uint64, copies ...string) string {
-		return string(resume.AppendAge(nil, age)) + strings.Join(copies, "") + mark(n)
-	}
+// aged returns the copies of a replayed message with its frames.
+func aged(age time.Duration, n uint64, copies ...string) string {
+	return string(resume.AppendAge(nil, resume.FirstProcess, age)) + strings.Join(copies, "") + mark(n)
+}
+
+func TestAReplayLeavesNoHoleBehindALateMessage(t *testing.T) {
 	s := newScript(t)
+	s.pass(2 * time.Second)
+	c := s.follower("c")
+	c.answer("", push("message", "c", "2"), mark(2))
+	c.hears(".* 2")
+	c.cut()
+	c.greetFollowing()
+	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(1, 1), aged(time.Second, 3, push("message", "c", "3")), push("subscribe", "c", "1"))
+	c.hears(".* 3")
+}
+
+func TestAReplayBringsNoMessageFromBeforeTheSubscription(t *testing.T) {
+	s := newScript(t)
+	s.pass(2 * time.Second)
 	c := s.follower("c")
 	s.pass(2 * time.Second)
 	c.say("PSUBSCRIBE *")

@@ -22,12 +22,13 @@ type Progress struct {
 // Frame is a mark, an age or a position on the link of a subscriber. Also in RESP2 it is a push with one string, which no message is:
 //
 //	mark      'm'  Label
-//	age       'a'  8 nanoseconds
+//	age       'a'  8 source, 8 nanoseconds
 //	position  'p'  for each source: ID of Latest, 8 number and 4 index of Missed
 type Frame struct {
 	IsMark   bool
 	IsAge    bool
 	Label    Label
+	Source   Source // of the message with that age
 	Age      time.Duration
 	Position Position
 }
@@ -44,8 +45,9 @@ func AppendMark(dst []byte, l Label) []byte {
 }
 
 // AppendAge appends the frame that precedes a replayed message, with the time since the member has got it.
-func AppendAge(dst []byte, age time.Duration) []byte {
-	return appendFrame(dst, binary.LittleEndian.AppendUint64([]byte{ageKind}, uint64(age)))
+func AppendAge(dst []byte, of Source, age time.Duration) []byte {
+	content := binary.LittleEndian.AppendUint64([]byte{ageKind}, uint64(of))
+	return appendFrame(dst, binary.LittleEndian.AppendUint64(content, uint64(age)))
 }
 
 // AppendFrame appends the frame of the position.
@@ -74,6 +76,7 @@ func ParseFrame(push []byte) (f Frame, err error) {
 		f.Label = readLabel(r)
 	case ageKind:
 		f.IsAge = true
+		f.Source = Source(r.Uint64())
 		f.Age = time.Duration(r.Uint64())
 	case positionKind:
 		for r.Len() >= IDBytes+seqBytes && len(f.Position) < maxSources {

@@ -188,7 +188,7 @@ func TestGoldenBytes(t *testing.T) {
 	require.Equal(t, frame("21", "6d"+id), AppendMark(nil, Label{ID: goldenID}))
 	const turn = "0d00000000000000" + "1000000000000000" + "0e00000000000000" + "0f00000000000000"
 	require.Equal(t, frame("53", "6d"+id+turn), AppendMark(nil, Label{goldenID, goldenTurn}))
-	require.Equal(t, frame("9", "61"+"1100000000000000"), AppendAge(nil, 17))
+	require.Equal(t, frame("17", "61"+"0200000000000000"+"1100000000000000"), AppendAge(nil, FirstProcess, 17))
 	require.Equal(t, frame("33", "70"+id+"0b00000000000000"+"0c000000"), goldenPosition.AppendFrame(nil))
 }
 
@@ -196,7 +196,7 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(goldenID.Append(nil))
 	f.Add(goldenID.Append([]byte{markKind}))
 	f.Add(goldenPosition[0].Missed.appendSeq(goldenID.Append([]byte{positionKind})))
-	f.Add([]byte{ageKind, 17, 0, 0, 0, 0, 0, 0, 0})
+	f.Add(append([]byte{ageKind}, "a source+ an age"...))
 	f.Add(goldenTurn.Append(nil))
 	f.Add(Label{goldenID, goldenTurn}.Append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -217,7 +217,7 @@ func FuzzDecoders(f *testing.F) {
 		if frame, err := ParseFrame(push); err == nil && frame.IsMark {
 			require.Equal(t, push, AppendMark(nil, frame.Label))
 		} else if err == nil && frame.IsAge {
-			require.Equal(t, push, AppendAge(nil, frame.Age))
+			require.Equal(t, push, AppendAge(nil, frame.Source, frame.Age))
 		} else if err == nil {
 			require.Equal(t, push, frame.Position.AppendFrame(nil))
 		}

@@ -146,7 +146,7 @@ func (k *keeper) track(s *Subscriber) {
 // tellAge precedes each copy of a replayed message. Only the first one needs the age.
 func (k *keeper) tellAge(s *Subscriber, m *resume.Message) {
 	if !s.unmarked {
-		s.Receiver.Push(frame(resume.AppendAge(nil, time.Since(k.started)-m.Arrived), 0))
+		s.Receiver.Push(frame(resume.AppendAge(nil, m.ID.Source, time.Since(k.started)-m.Arrived), 0))
 	}
 }
 
