@@ -13,15 +13,16 @@ import (
 
 // absence is the time of a subscriber between two links.
 type absence struct {
-	begun  bool
-	since  time.Duration
-	proved bool     // the new link has replayed all missed messages
-	gap    bool     // it has been counted
-	asked  []string // the members that lack some of those messages
+	begun   bool
+	since   time.Duration
+	proved  bool     // the new link has replayed all missed messages
+	gap     bool     // it may have cost messages
+	counted bool     // that gap, since the last link that could pass on messages
+	asked   []string // the members that lack some of those messages
 }
 
-// beginAbsence notes that a link has failed. It may close the connection.
-func (c *Conn) beginAbsence() {
+// beginAbsence notes that a link has failed, which may have passed on messages. It may close the connection.
+func (c *Conn) beginAbsence(passedMessages bool) {
 	if c.state.subscriptions() == 0 {
 		return
 	}
@@ -29,6 +30,7 @@ func (c *Conn) beginAbsence() {
 		c.absence = absence{begun: true, since: c.now}
 	}
 	c.absence.proved = false
+	c.absence.counted = c.absence.counted && !passedMessages
 	if len(c.cursor) == 0 {
 		c.noteGap()
 	}
@@ -83,12 +85,13 @@ func (c *Conn) askWitness(address string) {
 	c.link.recheck = address
 }
 
-// noteGap counts a gap, once for each absence. It may close the connection.
+// noteGap counts a gap, once for each absence unless a replay has come in between. It may close the connection.
 func (c *Conn) noteGap() {
-	if !c.absence.gap {
+	if !c.absence.counted {
 		c.counts.Gaps++
 	}
 	c.absence.gap = c.absence.begun
+	c.absence.counted = c.absence.begun
 	if !c.absence.begun && c.awaitsResult() {
 		c.closeCaller()
 	}

@@ -145,6 +145,21 @@ func TestAReplayBringsNoMessageFromBeforeTheSubscription(t *testing.T) {
 	require.Zero(t, s.Status().Gaps)
 }
 
+func TestAGapBehindAnInterruptedReplayCountsToo(t *testing.T) {
+	s := newScript(t)
+	c := s.follower("c")
+	s.states["b"], s.states["c"] = "dead", "dead"
+	for _, n := range []uint64{3, 5} {
+		c.cut()
+		s.pass(time.Second)
+		c.greetFollowing()
+		c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(n-1, n-1), aged(0, n, push("message", "c", "m")))
+		c.hears(".* m")
+	}
+	c.answer("", push("subscribe", "c", "1"))
+	require.EqualValues(t, 2, s.Status().Gaps)
+}
+
 func TestALongAbsenceIsAGap(t *testing.T) {
 	s := newScript(t)
 	s.CloseOnGap = true
