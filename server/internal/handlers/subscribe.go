@@ -45,7 +45,7 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
-	if c.session.Subs.Asks {
+	if c.session.Subs.Resumable() {
 		c.member.keeping.begin(c.member)
 	}
 	c.member.subscriptionOrder.await(c)

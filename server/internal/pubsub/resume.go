@@ -47,6 +47,10 @@ func (b *Broker) Listens() bool { return b.bytes.Load() > 0 || b.keeper.keeps.Lo
 // KeptBytes returns the memory of the kept messages. It never blocks.
 func (b *Broker) KeptBytes() int64 { return b.memory.Used(mempool.KeptMessages) }
 
+// Resumable reports whether a proxy follows the subscriber, or asks for that. It asks only once on a link, also if all
+// subscriptions end in between. Only the subscriber's own commands may call it.
+func (s *Subscriber) Resumable() bool { return s.Asks || s.follows }
+
 // follow replays the messages behind the cursor of a subscriber, if its proxy has asked for that. The caller holds the lock.
 func (b *Broker) follow(s *Subscriber) {
 	if s.Asks && !s.follows {

@@ -117,6 +117,22 @@ func TestASubscriberCanResumeSoonAfterShortOnes(t *testing.T) {
 	}
 }
 
+func TestASubscriberThatReturnsOnItsConnectionHasNoGap(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, _ *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c; UNSUBSCRIBE c")
+		time.Sleep(2 * resume.KeepTime)
+		r.Do(2, "PUBLISH", "c", "away")
+		a.do("SUBSCRIBE c")
+		time.Sleep(time.Second)
+		require.Zero(r.t, r.proxy.status().Gaps)
+		r.missing("PUBLISH c 1")
+		a.hears("1")
+		require.Zero(r.t, r.proxy.status().Gaps)
+	})
+}
+
 func TestASubscriberOutlastsARollingRestart(t *testing.T) {
 	scenario(t, 3, func(r *rig, _ *app) {
 		a := r.connect()
