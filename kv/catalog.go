@@ -17,10 +17,11 @@ type catalog struct{}
 // Traits implements [relay.Catalog]. A command with wrong arguments keeps the traits of its name, because a member of a later
 // release may accept it.
 func (catalog) Traits(args [][]byte) (t relay.Traits) {
+	if _, ofStore := commands.Lookup(args[0]); !ofStore { // Resolve would compose an error for each MULTI and EXEC
+		return relay.Traits{Unknown: !ofMember(args[0])}
+	}
 	r, refusal := commands.Resolve(args)
 	switch s := r.Spec; {
-	case r.Named == nil:
-		t.Unknown = !ofMember(args[0])
 	case refusal != "" && len(r.Named.Subcommands) > 0:
 	case refusal != "":
 		t.Write = r.Named.IsWrite()

@@ -299,6 +299,8 @@ func TestTheCatalogTellsWhatMayBeRepeated(t *testing.T) {
 		"DISKV.ONCE k id 1 INCR k":  {},
 		"DISKV.DB 1 BLPOP q 0":      {},
 		"DISKV.REVOKE":              {},
+		"MULTI":                     {},
+		"NOSUCH k":                  {Unknown: true},
 		"XREADGROUP GROUP g c BLOCK 7 STREAMS s >": {Write: true, Blocks: true, Timeout: 7},
 	} {
 		require.Equal(t, want, kv.ProxyCatalog().Traits(args(t, line)), line)

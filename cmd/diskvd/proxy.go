@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,6 +177,7 @@ func (o *proxyOptions) serve(ctx context.Context) error {
 		o.Logger.Warn(sizing.FewFiles, "clients", most, "max clients", o.MaxClients)
 		o.MaxClients = most
 	}
+	runtime.MemProfileRate = 0 // the proxy serves no profiles
 	collector.RelaxSmallHeap()
 	o.LimitHeap = collector.Limit
 	s := sidecar.New(o.Options)
