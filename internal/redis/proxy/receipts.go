@@ -78,10 +78,8 @@ func (s *shared) hurryReceipts() {
 
 // repeatReceipts acknowledges the replies of the idle sessions again. A member that lags may have ignored even their last receipts.
 func (s *shared) repeatReceipts() {
-	for _, idle := range s.sessions.allIdle() {
-		if idle.receipt == nil && idle.replyBytes > smallReply {
-			s.acknowledge(idle, idle.replyBytes)
-		}
+	for _, idle := range s.sessions.withoutReceipt() {
+		s.acknowledge(idle, idle.replyBytes)
 	}
 }
 

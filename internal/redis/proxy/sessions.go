@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
-	"maps"
 	"slices"
 	"time"
 
@@ -92,11 +91,17 @@ func (p *sessions) forget() {
 	clear(p.idle)
 }
 
-// allIdle returns the idle sessions, in the order of their ids.
-func (p *sessions) allIdle() []*session {
-	all := slices.Concat(slices.Collect(maps.Values(p.idle))...)
-	slices.SortFunc(all, func(a, b *session) int { return bytes.Compare(a.id, b.id) })
-	return all
+// withoutReceipt returns the idle sessions whose replies the group may hold although no receipt is due, in the order of their ids.
+func (p *sessions) withoutReceipt() (found []*session) {
+	for _, idle := range p.idle {
+		for _, s := range idle {
+			if s.receipt == nil && s.replyBytes > smallReply {
+				found = append(found, s)
+			}
+		}
+	}
+	slices.SortFunc(found, func(a, b *session) int { return bytes.Compare(a.id, b.id) })
+	return found
 }
 
 func (p *sessions) free() int { return maxSessions - p.used }
