@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -164,6 +165,28 @@ func TestAFailedTransactionOnTheWire(t *testing.T) {
 		const want = "+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n$-1\r\n%7\r\n"
 		raw := exchange(t, g.nodes[0].Addr(), "GET none\r\nHELLO 3\r\nGET none\r\nEXEC\r\n", len(want), "MULTI\r\n")
 		require.Equal(t, want, raw, "the version changes where it is changed")
+	})
+}
+
+func TestACommandOfTheServerLeavesTheNullsOfATransactionAlone(t *testing.T) {
+	bubble.Parallel(t)
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		for line, null := range map[string]string{"GET none": "$-1", "LPOP none 2": "*-1", "BLPOP none 0": "*-1", "GEOPOS none a": "*1\r\n*-1"} {
+			for _, other := range []string{"SELECT 1", "CLIENT SETNAME a"} {
+				want := "*3\r\n+OK\r\n" + null + "\r\n:0\r\n"
+				raw := exchange(t, g.nodes[0].Addr(), "EXEC\r\n", len(want), "MULTI\r\n", other+"\r\n", line+"\r\n", "DEL none\r\n")
+				require.Equal(t, want, raw, line)
+			}
+		}
+	})
+}
+
+func TestNullsFollowAChangeOfTheProtocolWithinATransaction(t *testing.T) {
+	bubble.Parallel(t)
+	bubble.Test(t, func(t *testing.T) {
+		raw := lastWords(t, new(net.Dialer), startGroup(t, 1, overTCP).nodes[0].Addr(), []byte("MULTI\r\nHELLO 3\r\nLPOP none 2\r\nGET none\r\nEXEC\r\nQUIT\r\n"))
+		require.Contains(t, raw, "\r\n_\r\n_\r\n+OK\r\n")
 	})
 }
 

@@ -48,11 +48,19 @@ func (p *Pipeline) executeNow(args [][]byte) {
 }
 
 // Ask executes a command and returns its reply without sending it to the client.
-func (p *Pipeline) Ask(args [][]byte) resp.Value {
+func (p *Pipeline) Ask(args [][]byte) resp.Value { return valueOf(p.capture(args)) }
+
+// capture is Ask for the reply as the client would get it.
+func (p *Pipeline) capture(args [][]byte) []byte {
 	start := p.out.Len()
 	p.executeNow(args)
-	v, err := resp.NewReplyReader(bytes.NewReader(bytes.Clone(p.out.Since(start))), resp.ReplyOptions{}).ReadReply()
+	reply := bytes.Clone(p.out.Since(start))
 	p.out.Truncate(start)
+	return reply
+}
+
+func valueOf(captured []byte) resp.Value {
+	v, err := resp.NewReplyReader(bytes.NewReader(captured), resp.ReplyOptions{}).ReadReply()
 	if err != nil {
 		return resp.Value{Kind: resp.KindError, Str: []byte("UNKNOWNRESULT the command may have been executed, but its reply cannot be passed on: " + err.Error())}
 	}

@@ -192,11 +192,13 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 		tx.Share(args)
 	}
 	var executed bool
+	var reply []byte
 	var v resp.Value
 	if whole {
 		executed = p.executeWhole(args)
 	} else {
-		v = p.Ask(args)
+		reply = p.capture(args)
+		v = valueOf(reply)
 		executed = v.Kind == resp.KindArray && len(v.Elems) == tx.Count
 	}
 	if executed && tx.Has.ScriptFlush {
@@ -210,7 +212,7 @@ func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
 	switch {
 	case whole:
 	case executed:
-		p.assemble(tx, v.Elems)
+		p.assemble(tx, bytes.TrimPrefix(reply, resp.AppendArray(nil, tx.Count)))
 	default:
 		p.replies.Nothing(v)
 	}
@@ -245,19 +247,24 @@ func (p *Pipeline) executeWhole(args [][]byte) (executed bool) {
 }
 
 // assemble answers EXEC. It puts the replies of the store and of the server's own
-// commands in order.
-func (p *Pipeline) assemble(tx *session.Transaction, replies []resp.Value) {
+// commands in order. Those of the store stay encoded, because a [resp.Value] has only one of the two nulls of RESP2.
+func (p *Pipeline) assemble(tx *session.Transaction, replies []byte) {
 	p.replies.Raw(resp.AppendArray(p.out.Spare(), tx.Queue.Len()))
 	p.session.InExec = true
 	defer func() { p.session.InExec = false }()
 	begin, mode, db := p.out.Len(), p.session.State.Tracking, p.session.State.DB
+	wasRESP3 := p.session.State.RESP3
 	for q := range p.queued(tx, db) {
 		if q.Handler == "" {
-			p.replies.Reply(resp.AppendValue(nil, replies[0]))
-			if q.Spec == command.Select && replies[0].Kind != resp.KindError {
+			var reply []byte
+			reply, replies = resp.Reshape(nil, replies, 0)
+			if p.session.State.RESP3 != wasRESP3 { // behind HELLO
+				reply = resp.AppendValue(nil, valueOf(reply))
+			}
+			p.replies.Reply(reply)
+			if q.Spec == command.Select && !command.IsError(reply) {
 				p.session.State.DB, _ = kv.ParseDatabase(q.Args[1], kv.MaxDatabases, false) // the leader has checked it
 			}
-			replies = replies[1:]
 			continue
 		}
 		start := p.out.Len()
