@@ -10,7 +10,7 @@ trap 'rm -r "$work"' EXIT
 for dir in ${2:-$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u)}; do
   GOGC=400 "$go" test -vet=off -c -fuzz . -o "$work/fuzz.test" "$dir"
   corpus=$("$go" env GOCACHE)/fuzz/diskv/$dir
-  for target in ${3:-$(grep -ho '^func Fuzz\w*' "$dir"/*_test.go | cut -c6-)}; do
+  for target in ${3:-$(env -C "$dir" "$work/fuzz.test" -test.list '^Fuzz' | grep '^Fuzz')}; do
     echo "$dir $target"
     for attempt in 1 2 3; do
       # By default Go may shorten one new input for a minute, and try no other meanwhile.

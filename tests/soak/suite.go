@@ -2,6 +2,9 @@ package main
 
 import (
 	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"math"
 	"os"
 	"path"
@@ -130,13 +133,31 @@ func inPackages(prefix, args, imported string) finder {
 			if len(fields) != 3 || !strings.Contains(fields[2], imported) {
 				continue
 			}
-			dir := "." + strings.TrimPrefix(fields[0], "diskv")
-			found, err := inFiles(dir, "", `^func (`+prefix+`\w+)\(\w* ?\*testing\.[TF]\)`, strings.Fields(fields[1])...)(s)
-			if err != nil {
-				return nil, err
+			b := batch{dir: "." + strings.TrimPrefix(fields[0], "diskv")}
+			for file := range strings.FieldsSeq(fields[1]) {
+				names, err := declaredIn(path.Join(b.dir, file), prefix)
+				if err != nil {
+					return nil, err
+				}
+				b.names = append(b.names, names...)
 			}
-			all = append(all, found...)
+			all = append(all, b)
 		}
 		return all, nil
 	}
+}
+
+// declaredIn returns the tests or fuzz targets of a file. It parses the file, because a string may hold the source of others.
+func declaredIn(file, prefix string) (names []string, _ error) {
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+	if err != nil {
+		return nil, err
+	}
+	for _, decl := range parsed.Decls {
+		f, isFunc := decl.(*ast.FuncDecl)
+		if isFunc && f.Recv == nil && strings.HasPrefix(f.Name.Name, prefix) && f.Name.Name != "TestMain" {
+			names = append(names, f.Name.Name)
+		}
+	}
+	return names, nil
 }
