@@ -102,7 +102,7 @@ func (c *Change) Tests(dir string) ([]Test, error) {
 		if filepath.Dir(file) != dir || !strings.HasSuffix(file, "_test.go") {
 			continue
 		}
-		tests, err := readTests(filepath.Join(c.Root, file))
+		tests, err := ReadTests(filepath.Join(c.Root, file))
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
 		}

@@ -45,7 +45,7 @@ func TestsIn(dir string) ([]Test, error) {
 		if !strings.HasSuffix(e.Name(), "_test.go") {
 			continue
 		}
-		tests, err := readTests(filepath.Join(dir, e.Name()))
+		tests, err := ReadTests(filepath.Join(dir, e.Name()))
 		if err != nil {
 			return nil, err
 		}
@@ -54,7 +54,8 @@ func TestsIn(dir string) ([]Test, error) {
 	return all, nil
 }
 
-func readTests(path string) ([]Test, error) {
+// ReadTests returns the tests of one file.
+func ReadTests(path string) ([]Test, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err

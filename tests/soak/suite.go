@@ -2,9 +2,6 @@ package main
 
 import (
 	"errors"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"math"
 	"os"
 	"path"
@@ -12,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"diskv/tests/change"
 )
 
 // batch names some tests of one package.
@@ -147,16 +146,15 @@ func inPackages(prefix, args, imported string) finder {
 	}
 }
 
-// declaredIn returns the tests or fuzz targets of a file. It parses the file, because a string may hold the source of others.
+// declaredIn returns the tests or fuzz targets of a file.
 func declaredIn(file, prefix string) (names []string, _ error) {
-	parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
+	tests, err := change.ReadTests(file)
 	if err != nil {
 		return nil, err
 	}
-	for _, decl := range parsed.Decls {
-		f, isFunc := decl.(*ast.FuncDecl)
-		if isFunc && f.Recv == nil && strings.HasPrefix(f.Name.Name, prefix) && f.Name.Name != "TestMain" {
-			names = append(names, f.Name.Name)
+	for _, t := range tests {
+		if strings.HasPrefix(t.Name, prefix) {
+			names = append(names, t.Name)
 		}
 	}
 	return names, nil
