@@ -83,7 +83,7 @@ var writes = map[string]bool{
 	"PSETEX": true, "RENAME": true, "RENAMENX": true, "SET": true, "SETEX": true, "SETNX": true, "SETRANGE": true,
 	"UNLINK": true, "DELIFEQ": true, "MSETEX": true, "EVAL": true, "EVALSHA": true, "FCALL": true,
 	"DISKV.EXEC": true, "DISKV.ONCE": true, "DISKV.SETTINGS": true, "PUBLISH": true, "SPUBLISH": true,
-	"DISKV.DB": true, "DISKV.EVICT": true, "DISKV.FEED": true, "DISKV.ACL": true, "MOVE": true, "SWAPDB": true,
+	"DISKV.DB": true, "DISKV.EVICT": true, "DISKV.FEED": true, "DISKV.MESSAGES": true, "DISKV.ACL": true, "MOVE": true, "SWAPDB": true,
 	"XACK": true, "XADD": true, "XAUTOCLAIM": true, "XCLAIM": true, "XDEL": true, "XGROUP": true, "XREADGROUP": true,
 	"XSETID": true, "XTRIM": true, "XACKDEL": true, "XDELEX": true, "XNACK": true, "XCFGSET": true, "XIDMPRECORD": true,
 	"DELEX": true, "INCREX": true, "DISKV.FOLLOW": true, "DISKV.SOURCELOGIN": true, "DISKV.SWITCHOVER": true,

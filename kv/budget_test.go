@@ -50,6 +50,7 @@ var costliest = attackTable{
 	"delifeq":                 {words("{a}v $value")},
 	"diskv.settings":          {words("notify-keyspace-events KEA")},
 	"diskv.feed":              {words("seed")},
+	"diskv.messages":          {words("publish a $value")},
 	"diskv.follow":            {words("127.0.0.1:1")},
 	"diskv.sourcelogin":       {words("PASSWORD secret")},
 	"diskv.switchover":        {words("following $value")},

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
+	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/search"
@@ -81,6 +82,9 @@ var storeCommands = command.Group("server", []command.Entry{
 		Since:  "0.1.0", Complexity: "O(N) where N is the number of users.", Summary: "Change the users of the group; only members send it"},
 	{Name: "diskv.feed", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: renewFeed, Level: release.ReplicaFeed,
 		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the replication stream on; members send it"},
+	{Name: feedqueue.Command, Arity: -4, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: feedMessages, Level: release.ReplicatedMessages,
+		Syntax: "((PUBLISH|SPUBLISH) channel message)...", Since: "0.7.0", Complexity: "O(N) where N is the number of messages.",
+		Summary: "Add published messages to the replication stream; members send it"},
 	{Name: "diskv.settings", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: changeSettings,
 		Syntax: "(name value)...", Since: "0.1.0", Complexity: "O(1)", Summary: "Change settings of the group"},
 	{Name: "diskv.follow", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: follow, Level: release.ReplicaOf,

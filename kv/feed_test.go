@@ -153,7 +153,7 @@ var typesWithOwnTrials = []string{"json", "bf", "search"}
 // unfed returns the write commands that have not added to the feed yet.
 func (f *feedTrial) unfed() (names []string) {
 	// These change no key, wrap other commands, or have tests of their own.
-	silent := strings.Fields("diskv.acl diskv.db diskv.evict diskv.merge diskv.once diskv.revoke diskv.settings diskv.follow diskv.sourcelogin xcfgset xidmprecord diskv.switchover script")
+	silent := strings.Fields("diskv.acl diskv.db diskv.evict diskv.merge diskv.messages diskv.once diskv.revoke diskv.settings diskv.follow diskv.sourcelogin xcfgset xidmprecord diskv.switchover script")
 	for _, named := range kv.Commands().All() {
 		for _, spec := range append([]*kv.Spec{named}, named.Subcommands...) {
 			if spec.IsWrite() && !f.fed[spec] && !slices.Contains(silent, named.Name) && !slices.Contains(typesWithOwnTrials, spec.Group) {

@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/state/diskspace"
+	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/spill"
@@ -239,7 +240,7 @@ func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
 	case a.keyed:
 		return savesTakenJob(a.spec, args)
 	}
-	return !a.grows && !a.mayGrow && !a.spec.MayPublish()
+	return !a.grows && !a.mayGrow && !a.spec.MayPublish() && a.spec.Name != feedqueue.Command
 }
 
 // deletesKeys reports whether a vital write frees space. Any other one can be repeated for ever. So can a transaction with a flush,

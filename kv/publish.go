@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/quoted"
-	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
@@ -75,13 +73,7 @@ func publish(c *command.Call) {
 		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
-		passesOn := scope == ToCluster
-		if !passesOn {
-			passesOn = f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) })
-		}
-		if passesOn {
-			f.recorder.Add(strings.ToUpper(c.Spec.Name), channel, payload)
-		}
+		f.recordMessage(strings.ToUpper(c.Spec.Name), Publication{scope, channel, payload})
 	}
 	if c.InScript && c.Has(release.DiscardedCounts) {
 		engine := s.scripting.engine.At(c.Level)

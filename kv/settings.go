@@ -83,6 +83,7 @@ var GroupSettings = []*GroupSetting{
 	groupSetting("repl-backlog-size", SizeSyntax(1, math.MaxInt64), func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second),
 	groupSetting("repl-backlog-ttl", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second),
 	groupSetting("replica-modules", modulesSyntax, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents),
+	groupSetting("replicate-publish", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.ReplicatePublish }, release.ReplicatedMessages).startingAt(0),
 	groupSetting("script-forbidden-commands", forbiddenSyntax, func(g *command.Settings) *int64 { return &g.ForbiddenInScripts }, release.ForbiddenInScripts),
 	groupSetting("set-max-intset-entries", anyCount, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First),
 	groupSetting("set-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second),
@@ -127,7 +128,7 @@ func setByNewGroup(all *command.Settings, field *int64) bool {
 	if field == (*int64)(&all.RedisVersion) {
 		return all.RedisVersion == release.NewGroupRedis
 	}
-	return field == &all.StandaloneReplies || field == &all.LocalReads
+	return field == &all.StandaloneReplies || field == &all.LocalReads || field == &all.ReplicatePublish
 }
 
 // settingsAt returns the number of settings that a feature level has.

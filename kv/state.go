@@ -156,7 +156,7 @@ func (s *Store) Level() release.Level { return s.level }
 
 // RaiseLevel gives the following slots the behaviour of a level. It never lowers the level.
 // A store that has seen no batch belongs to a new group, whose programs cannot rely on the
-// replies of an earlier release, nor on reads that need no clock.
+// replies of an earlier release, on reads that need no clock, or on messages that take no disk space.
 func (s *Store) RaiseLevel(l release.Level) {
 	if l <= s.level {
 		return
@@ -168,6 +168,9 @@ func (s *Store) RaiseLevel(l release.Level) {
 		}
 		if l >= release.VersionSetting {
 			s.setup.settings.RedisVersion = release.NewGroupRedis
+		}
+		if l >= release.ReplicatedMessages {
+			s.setup.settings.ReplicatePublish = 1
 		}
 	}
 	if l >= release.Tombstones && !s.has(release.Tombstones) {

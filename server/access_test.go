@@ -145,7 +145,7 @@ func TestWrappersAreNoWayAroundRules(t *testing.T) {
 		for _, line := range []string{
 			"GET b", once + "SET b 1", once + "PUBLISH b m", "DISKV.DB 0 GET b", "DISKV.DB 0 PUBLISH b m", "DISKV.DB 1 GET a",
 			"DISKV.EXEC a 0 2 GET b", "DISKV.EXEC a 1 0-0 b", "DISKV.WATCH b", "DISKV.SLOT b", "DISKV.RANGE a{t} a{t}z",
-			"DISKV.EVICT 1 0 b", "DISKV.FEED seed", "DISKV.SETTINGS maxmemory-policy allkeys-lru",
+			"DISKV.EVICT 1 0 b", "DISKV.FEED seed", "DISKV.MESSAGES publish a m", "DISKV.SETTINGS maxmemory-policy allkeys-lru",
 		} {
 			for range 5 { // a poller takes the connection
 				require.Equal(t, "nil", c.do("DISKV.DB 0 GET a"))

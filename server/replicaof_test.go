@@ -180,7 +180,6 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 		source.stream("TS.ADD private $ 1", "INCR n")
 		info := awaitInfo(c, "source_state:stopped")
 		require.Contains(t, info, fmt.Sprintf(`at offset %d of the stream, diskv lacks the command TS.ADD "private"`, stopsAt))
-		require.Contains(t, info, "source_is_diskv:0")
 		require.Equal(t, `"3"`, c.do("GET n"))
 		g.awaitLog(at, "TS.ADD")
 		require.Eventually(t, func() bool {

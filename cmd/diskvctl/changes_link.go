@@ -15,6 +15,7 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/state/feedqueue"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/respconn"
 )
@@ -158,7 +159,7 @@ func (l *feedLink) next() (commands []feedCommand, err error) {
 			l.db, _ = strconv.Atoi(string(v.Elems[len(v.Elems)-1].Str))
 		case "MULTI", "EXEC":
 			open = name == "MULTI"
-		case "PING":
+		case "PING", feedqueue.Publish, feedqueue.ShardPublish: // unlike that of a transaction, a plain message is no part of a change
 		default:
 			commands = append(commands, feedCommand{l.db, args})
 		}

@@ -83,6 +83,18 @@ func TestChangesGoOnAtAnotherMember(t *testing.T) {
 	})
 }
 
+func TestChangesOmitPlainMessages(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		w := watch(t, "--addr", g.Addrs[0])
+		g.Do(0, "PUBLISH", "a", "plain")
+		g.Do(0, "EVAL", "redis.call('publish', 'a', 'script')", "0")
+		require.JSONEq(t, `[{"db":0,"args":["PUBLISH","a","script"]}]`, w.next())
+		require.Equal(t, cli.ExitOK, w.stop())
+	})
+}
+
 func TestChangesWaitForTheMemberWithThePosition(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

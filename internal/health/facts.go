@@ -87,7 +87,6 @@ type Memory struct {
 // Clients describes the connections and commands at a member.
 type Clients struct {
 	Connected, Max int64
-	Subscribed     int64
 	Fitting        int64 // into the memory that the data leaves, up to Max; 0 before release 0.6
 	LackingFiles   int64 // by which the limit of open files lowers --max-clients
 	Full           bool  // it refuses the next connection
@@ -117,7 +116,6 @@ type Source struct {
 	State     string // empty: none
 	Problem   string
 	CopyCause string // of the last full copy, unless it is the first
-	IsDiskv   bool
 }
 
 // Move describes a move by diskvctl migrate, and the servers that read from a member.
@@ -201,7 +199,6 @@ func (r *reader) facts() *Facts {
 		Clients: Clients{
 			Connected: r.number("connected_clients"), Max: r.number("maxclients"), Fitting: r.number("maxclients_by_memory"),
 			LackingFiles: r.number("maxclients_lacking_files"), Full: r.flag("maxclients_reached"), OverLimit: r.flag("recent_command_over_limit"),
-			Subscribed: r.number("pubsub_clients"),
 		},
 		Certificate: Certificate{Expires: r.number("certificate_expires"), Soon: r.flag("certificate_expires_soon"), Flag: r.text("certificate_flag")},
 		Archive: Archive{
@@ -255,10 +252,7 @@ func (r *reader) source() Source {
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	return Source{
-		Address: host + ":" + r.text("master_port"), State: r.text("source_state"), Problem: r.text("source_problem"),
-		CopyCause: r.text("source_copy_cause"), IsDiskv: r.flag("source_is_diskv"),
-	}
+	return Source{Address: host + ":" + r.text("master_port"), State: r.text("source_state"), Problem: r.text("source_problem"), CopyCause: r.text("source_copy_cause")}
 }
 
 func (r *reader) move() Move {

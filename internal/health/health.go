@@ -160,7 +160,6 @@ func (j *judge) ownFacts() {
 	j.wayBack()
 	j.replicas()
 	j.source(newest)
-	j.standbySubscribers()
 }
 
 // find adds a finding about the group. The caller may complete it.

@@ -87,9 +87,6 @@ var ownFindings = [][2]string{
 	{"archive_enabled:1 archive_lost_files_at:9", "warning archive_lost_files"},
 	{"source_state:stopped source_problem:full", "fault source_stopped"},
 	{"source_state:connecting source_problem:refused", "fault source_link_down"},
-	{"source_state:streaming source_is_diskv:1 pubsub_clients:1", "note misses_messages"},
-	{"source_state:streaming source_is_diskv:1 pubsub_clients:0", ""},
-	{"source_state:streaming source_is_diskv:0 pubsub_clients:1", ""},
 	{"mass_deletion0:keys=5,first=7.1,last=7.1", "warning mass_deletion"},
 	{"migration_phase:switched way_back_closed:key", "fault way_back_closed"},
 }

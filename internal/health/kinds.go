@@ -86,7 +86,6 @@ var (
 	sourceStopped  = Kind{"source_stopped", CheckSource, Fault, Degraded}
 	sourceLinkDown = Kind{"source_link_down", CheckSource, Fault, Degraded}
 	sourceFollowed = Kind{"source_followed", CheckSource, Note, Following}
-	missesMessages = Kind{"misses_messages", CheckSource, Note, Healthy}
 	moveUnfinished = Kind{"move_unfinished", CheckSource, Fault, Degraded}
 	replicaRefused = Kind{"replica_refused", CheckSource, Fault, Degraded}
 	wayBackClosed  = Kind{"way_back_closed", CheckSource, Fault, Degraded}

@@ -49,17 +49,6 @@ func (j *judge) source(newest *Facts) {
 	}
 }
 
-// standbySubscribers looks for subscribers at the standby of a diskv group, whose replication stream has only the messages of its log.
-// The finding is only a note, because subscribers of keyspace events miss nothing.
-func (j *judge) standbySubscribers() {
-	members := j.having(func(f *Facts) bool { return f.Source.IsDiskv && f.Clients.Subscribed > 0 })
-	if len(members) == 0 {
-		return
-	}
-	const what = " subscribers, but the source replicates no plain PUBLISH"
-	j.findAtAll(members, missesMessages, "has"+what, "have"+what, "Subscribe at the source, or publish inside MULTI. Keyspace events need neither.")
-}
-
 // findWithCause adds a finding whose cause is a detail only if it names keys.
 func (j *judge) findWithCause(kind Kind, text, cause, next string) {
 	f := j.find(kind, text, next)

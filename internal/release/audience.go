@@ -16,3 +16,7 @@ const SeededAttempts = Sixth
 
 // DiscardedCounts lets a script publish without the count of its channel, if it discards the reply.
 const DiscardedCounts = Seventh
+
+// ReplicatedMessages adds DISKV.MESSAGES, which brings a plain PUBLISH into the replication stream, and the setting replicate-publish,
+// which a new group turns on.
+const ReplicatedMessages = Seventh

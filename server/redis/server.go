@@ -111,6 +111,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.background.Go(func() { srv.pool.Sweep(srv.eachSecond) })
 	srv.background.Go(func() { srv.broker.Run(srv.pool.Closed(), srv.relayLogged) })
 	srv.background.Go(func() { srv.replicas.Run(srv.pool.Closed()) })
+	srv.background.Go(func() { srv.replicas.Messages.Run(srv.pool.Closed()) })
 	srv.background.Go(func() { srv.onCall.Run(srv.pool.Closed()) })
 	srv.background.Go(srv.handlers.WatchViews)
 	srv.background.Go(srv.watchUsers)
@@ -187,7 +188,7 @@ func (srv *Server) openParts() error {
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Removed: removed,
-		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors,
+		Broker: srv.broker, Subscribers: srv.subscribers, Replicas: srv.replicas.Messages, Monitors: &srv.monitors,
 		Metrics: srv.metrics, Traffic: &srv.traffic, Latency: &srv.latency, HotKeys: &srv.onCall.HotKeys,
 	}, srv.node.Reserve())
 	srv.node.OnRound(srv.pipelines.Facts)
@@ -217,6 +218,7 @@ func (srv *Server) openTracking() *tracking.Table {
 func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.traceScripts(r)
 	srv.duties.BeginRound(r)
+	srv.replicas.Messages.BeginRound(r)
 	srv.pipelines.BeginRound(r)
 	srv.users.SeedPassword(r)
 }

@@ -27,8 +27,8 @@ var keyless = []string{
 // them. The tests of their features run with cold values in make test-cold.
 var protocols = []string{
 	"bgrewriteaof", "bgsave", "psync", "replconf", "replicaof", "save", "slaveof", "sync",
-	"diskv.backup", "diskv.block", "diskv.calloff", "diskv.cursor", "diskv.evict", "diskv.feed", "diskv.follow", "diskv.forwarded", "diskv.migrate", "diskv.position", "diskv.pull",
-	"diskv.relay", "diskv.revoke", "diskv.scrub", "diskv.settled", "diskv.shardsizes", "diskv.sourcelogin", "diskv.switchover", "diskv.thaw",
+	"diskv.backup", "diskv.block", "diskv.calloff", "diskv.cursor", "diskv.evict", "diskv.feed", "diskv.follow", "diskv.forwarded", "diskv.messages", "diskv.migrate",
+	"diskv.position", "diskv.pull", "diskv.relay", "diskv.revoke", "diskv.scrub", "diskv.settled", "diskv.shardsizes", "diskv.sourcelogin", "diskv.switchover", "diskv.thaw",
 }
 
 // onlyInMemory are the commands that fail on each value that is long enough for a file. They must succeed on another one.

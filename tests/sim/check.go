@@ -485,7 +485,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
-	case op == nil && (evicts(command) || renewsFeed(command) || switchesLeases(command) || switchesValues(command) || isCrossed(command) || bytes.Equal(command, addHeirUser)):
+	case op == nil && (evicts(command) || renewsFeed(command) || feedsMessages(command) || switchesLeases(command) || switchesValues(command) || isCrossed(command) || bytes.Equal(command, addHeirUser)):
 		return
 	case op == nil && proxied(command): // its application checks it
 		return

@@ -17,6 +17,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/internal/state/feedqueue"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -30,6 +31,9 @@ type subscriber struct {
 	source   *node     // the last member
 	store    *kv.Store // its clock stands still, so it expires nothing by itself
 	db       uint8
+
+	published int             // the number of messages
+	heard     map[string]bool // the messages since the last full copy
 }
 
 // startFeed gives some groups a subscriber until the faults stop.
@@ -40,6 +44,7 @@ func (w *group) startFeed() {
 	}
 	w.sometimes(s.dice, time.Second, s.renew)
 	w.sometimes(s.dice, 300*time.Millisecond, s.poll)
+	w.sometimes(s.dice, time.Second, s.publish)
 }
 
 // renewsFeed reports whether a command keeps the feed on.
@@ -50,6 +55,33 @@ func (s *subscriber) renew() {
 		cmd := kv.Command{User: kv.Member, Args: words("DISKV.FEED", strconv.FormatUint(s.dice.Uint64(), 16))}
 		n.put(func(r *replica.Replica) { r.Propose(nil, cmd.Append(nil)) })
 	}
+}
+
+// feedsMessages reports whether a command adds plain messages to the feed.
+func feedsMessages(command []byte) bool { return bytes.Contains(command, []byte(feedqueue.Command)) }
+
+// publish has a random member log some plain messages. The feed must have each one at most once, whichever members lead meanwhile.
+func (s *subscriber) publish() {
+	s.w.nodes[s.dice.IntN(len(s.w.nodes))].put(func(r *replica.Replica) {
+		if r.Level() < release.ReplicatedMessages {
+			return
+		}
+		q := feedqueue.New(1 << 10)
+		for range 1 + s.dice.IntN(3) {
+			s.published++
+			q.Add(0, s.dice.chance(0.5), []byte("news"), []byte(strconv.Itoa(s.published)))
+		}
+		cmd := kv.Command{User: kv.Member, Args: q.Take().Args}
+		r.Submit(nil, cmd.Append(nil))
+	})
+}
+
+func (s *subscriber) hear(message string) {
+	if s.heard[message] {
+		s.w.fail("the feed has the message %s twice", message)
+	}
+	s.heard[message] = true
+	s.w.mark("plain message in the feed")
 }
 
 // poll continues at a random member, or takes a full copy from it.
@@ -73,6 +105,7 @@ func (s *subscriber) poll() {
 	default:
 		s.w.mark("full copy for the feed")
 		s.store = kv.New()
+		s.heard = map[string]bool{}
 		s.store.RaiseLevel(from.Level())
 		if err := ingest.Read(rdbOf(from), ingest.Options{}, s); err != nil {
 			s.w.fail("the copy of member %d: %v", n.id, err)
@@ -100,6 +133,8 @@ func (s *subscriber) execute(feed []byte) {
 		case err != nil:
 		case string(args[0]) == "SELECT":
 			s.db = uint8(must(strconv.Atoi(string(args[1]))))
+		case string(args[0]) == feedqueue.Publish, string(args[0]) == feedqueue.ShardPublish:
+			s.hear(string(args[2]))
 		case !slices.Contains([]string{"MULTI", "EXEC", "PING"}, string(args[0])):
 			err = s.Command(int(s.db), args)
 		}

@@ -74,6 +74,7 @@ type Settings struct {
 	StandaloneReplies int64 // 1: yes
 	LocalReads        int64 // 1: yes
 	LogClients        int64 // 1: yes
+	ReplicatePublish  int64 // 1: yes
 	ValuesOnDisk      int64 // 1: yes
 	KeyspaceScope     int64 // 0: group; 1: cluster
 

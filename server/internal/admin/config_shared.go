@@ -52,7 +52,11 @@ const standaloneReplies = "standalone-replies"
 
 // hasDefault is false for a setting whose first value depends on the release that formed the group.
 func hasDefault(p *setting) bool {
-	return p.name != standaloneReplies && p.name != "redis-version" && p.name != "local-reads"
+	switch p.name {
+	case standaloneReplies, "redis-version", "local-reads", "replicate-publish":
+		return false
+	}
+	return true
 }
 
 // note is the state of noteFile.

@@ -78,7 +78,7 @@ func (s *Service) infoStats(w *strings.Builder, st node.Status) {
 	field(w, "pubsub_patterns", s.Broker.Count(pubsub.Patterns))
 	field(w, "pubsubshard_channels", s.Broker.Count(pubsub.ShardChannels))
 	field(w, "pubsub_kept_bytes", s.Broker.KeptBytes())
-	field(w, "pubsub_dropped_messages", s.Broker.Dropped()+s.Router.Unrelayed())
+	field(w, "pubsub_dropped_messages", s.Broker.Dropped()+s.Router.Unrelayed()+s.Replicas.Messages.Dropped())
 	field(w, "acl_access_denied_auth", t.Denied[acl.NoLogin].Load())
 	field(w, "acl_access_denied_cmd", t.Denied[acl.NoCommand].Load())
 	field(w, "acl_access_denied_key", t.Denied[acl.NoKey].Load())

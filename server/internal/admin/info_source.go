@@ -50,7 +50,6 @@ func (s *Service) infoSource(w *strings.Builder, st *node.Status) {
 	if src.Problem != "" {
 		field(w, "source_problem", src.Problem)
 	}
-	field(w, "source_is_diskv", boolInt(src.Siblings != ""))
 	field(w, "source_replid", src.ID)
 	lag, known := st.SourceLag()
 	if !known {

@@ -58,8 +58,11 @@ type Request struct {
 // Internal reports whether only members may send a command of the store. It would be a way
 // around the rules for ACL, CONFIG or keys.
 func (cmd *Command) Internal() bool {
-	s := cmd.Request.Spec
-	return s == Users || s == settingsSpec || s == evictSpec || s == feedSpec || s == followSpec || s == sourceLoginSpec || s == switchoverSpec
+	switch cmd.Request.Spec {
+	case Users, settingsSpec, evictSpec, feedSpec, messagesSpec, followSpec, sourceLoginSpec, switchoverSpec:
+		return true
+	}
+	return false
 }
 
 // Check decides whether a user may send a command with the right number of arguments.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"diskv/internal/state/feedqueue"
 	"diskv/kv"
 	"diskv/shard/master"
 )
@@ -21,6 +22,7 @@ var (
 var (
 	settingsSpec, _    = kv.Lookup([]byte("diskv.settings"))
 	feedSpec, _        = kv.Lookup([]byte("diskv.feed"))
+	messagesSpec, _    = kv.Lookup([]byte(feedqueue.Command))
 	evictSpec, _       = kv.Lookup([]byte("diskv.evict"))
 	followSpec, _      = kv.Lookup([]byte("diskv.follow"))
 	sourceLoginSpec, _ = kv.Lookup([]byte("diskv.sourcelogin"))

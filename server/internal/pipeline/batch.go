@@ -391,6 +391,7 @@ func (b *batch) submit(r *replica.Replica) {
 		b.awaited++
 		b.restamp(part)
 		b.openWindow(part)
+		b.member.Replicas.Submit(r)
 		b.submitWrites(r, part)
 		return
 	}

@@ -98,6 +98,12 @@ type Cluster interface {
 	Databases() int
 }
 
+// Replicas brings the plain messages of clients into the replication stream. Package replicas describes the methods.
+type Replicas interface {
+	Add(kv.Publication)
+	Submit(*replica.Replica)
+}
+
 // Env is all that pipelines know of their member.
 type Env struct {
 	Node    Node
@@ -114,6 +120,7 @@ type Env struct {
 
 	Broker      *pubsub.Broker
 	Subscribers *pubsub.Counts
+	Replicas    Replicas
 	Monitors    *tracer.Monitors
 
 	Metrics *monitor.Metrics

@@ -103,8 +103,8 @@ func newWorld(t *testing.T) *world {
 		roster: auth.Roster{Users: acl.New(), Loaded: true}, shared: node.Shared{Databases: 16},
 	}
 	env := Env{
-		HotKeys: new(oncall.HotKeys),
-		Node:    worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
+		HotKeys: new(oncall.HotKeys), Replicas: noReplicas{},
+		Node: worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
 		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)
@@ -122,6 +122,12 @@ func newWorld(t *testing.T) *world {
 	w.Attach(w)
 	return w
 }
+
+// noReplicas is the replication stream of a group that has none.
+type noReplicas struct{}
+
+func (noReplicas) Add(kv.Publication)      {}
+func (noReplicas) Submit(*replica.Replica) {}
 
 // worldNode tells the Do of the node from that of the pipeline.
 type worldNode struct{ *world }

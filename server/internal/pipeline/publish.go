@@ -124,7 +124,9 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 	publisher := e.session.Broker.BeginPublishing()
 	for i, req := range messages {
 		var label resume.Label
-		receivers[i], label = publisher.Publish(e.publicationOf(req), req.label().Turn)
+		message := e.publicationOf(req)
+		receivers[i], label = publisher.Publish(message, req.label().Turn)
+		e.member.Replicas.Add(message)
 		if len(others) > 0 {
 			commands = append(commands, encodeRelayed(label, req.Command.Args))
 		}

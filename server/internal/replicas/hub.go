@@ -2,7 +2,7 @@
 // that have sent SYNC or PSYNC. They are no members, and no write waits for them.
 //
 // A connection collects its [Replconf], gets a [Link] from [Hub.Attach], and calls [Link.Send]. The
-// event loop only tells the links how far the feed has grown.
+// event loop only tells the links how far the feed has grown. [Messages] adds the plain messages of clients to the feed.
 package replicas
 
 import (
@@ -34,6 +34,8 @@ type Hub struct {
 	router   *route.Router
 	settings *settings.Values
 
+	Messages *Messages
+
 	// The counts of INFO.
 	FullCopies, Continued, NotContinued, BytesOut atomic.Int64
 
@@ -48,7 +50,7 @@ type Hub struct {
 
 // NewHub returns a hub without links.
 func NewHub(n *node.Node, router *route.Router, values *settings.Values) *Hub {
-	h := &Hub{node: n, router: router, settings: values, attached: make(chan struct{}, 1)}
+	h := &Hub{node: n, router: router, settings: values, Messages: newMessages(n, router), attached: make(chan struct{}, 1)}
 	atomicptr.Store(&h.links, new([]*Link))
 	return h
 }
@@ -87,6 +89,7 @@ func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
 	if !h.node.Options().Shardmaster() {
 		h.wayBack.observe(node.StoreOf(r), now)
 		h.limitBacklog(node.StoreOf(r).Feed())
+		h.Messages.endRound(node.StoreOf(r))
 	}
 	for _, l := range h.all() {
 		if l.backlog != nil {

@@ -34,6 +34,7 @@ func recordFeed(r *recorder) {
 	} {
 		fed("*", line)
 	}
+	fed("spublish", "DISKV.MESSAGES publish news 1 spublish shard 2")
 	r.image()
 	r.pass(2 * time.Second)
 	fed("brief", "DBSIZE")
