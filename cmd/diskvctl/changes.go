@@ -27,6 +27,7 @@ change, as commands of Redis, with the position after it:
   {"position":"ID:1234","commands":[{"db":0,"args":["SET","k","v"]}]}
 
 An argument that is not UTF-8 becomes {"base64":"..."}. The first line has no commands.
+A later line without commands renews the position while clients only publish.
 After a failure of the member, the output goes on at another one, without a gap or a repeat.
 Exit status 3: no member has the position any more.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -50,6 +51,7 @@ type changeWatcher struct {
 	*app
 	out      *bufio.Writer
 	position backlog.Position // after the last printed change; zero: not known yet
+	printed  int64            // the offset in the last line
 	begun    bool             // the first line is printed
 	missed   time.Time        // since when members lack the position; zero: none does
 
@@ -59,6 +61,9 @@ type changeWatcher struct {
 
 // reconnectPause is the time between two rounds of attempts.
 const reconnectPause = 200 * time.Millisecond
+
+// maxUnprinted bounds the bytes of the feed after the last printed position, which plain messages would otherwise push out of the backlog.
+const maxUnprinted = 256 << 10
 
 // outputError is a failure to print, which no other member can mend.
 type outputError struct{ error }
@@ -175,9 +180,13 @@ func (w *changeWatcher) print(link *feedLink) error {
 	link.beforeWait = w.out.Flush
 	commands, err := []feedCommand{}, error(nil)
 	for ; err == nil; commands, err = link.next() {
-		if len(commands) > 0 || !w.begun {
+		if len(commands) > 0 || !w.begun || link.position.Offset-w.printed >= maxUnprinted {
+			if commands == nil {
+				commands = []feedCommand{} // not null
+			}
 			line, _ := json.Marshal(changeLine{link.position.String(), commands}) // it has only strings and numbers
 			_, _ = fmt.Fprintln(w.out, w.Text(string(line)))                      // the next flush reports an error
+			w.printed = link.position.Offset
 		}
 		w.position, w.begun = link.position, true
 	}

@@ -83,7 +83,7 @@ func TestChangesGoOnAtAnotherMember(t *testing.T) {
 	})
 }
 
-func TestChangesOmitPlainMessages(t *testing.T) {
+func TestChangesOmitPlainMessagesButRenewTheirPosition(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := inproc.Start(t, 1)
@@ -91,7 +91,14 @@ func TestChangesOmitPlainMessages(t *testing.T) {
 		g.Do(0, "PUBLISH", "a", "plain")
 		g.Do(0, "EVAL", "redis.call('publish', 'a', 'script')", "0")
 		require.JSONEq(t, `[{"db":0,"args":["PUBLISH","a","script"]}]`, w.next())
+
+		g.Do(0, "CONFIG", "SET", "repl-backlog-size", "1mb")
+		for range 16 {
+			g.Do(0, "PUBLISH", "a", strings.Repeat("m", maxUnprinted))
+			require.Equal(t, "[]", w.next())
+		}
 		require.Equal(t, cli.ExitOK, w.stop())
+		require.Equal(t, cli.ExitOK, watch(t, "--addr", g.Addrs[0], "--from", w.position).stop())
 	})
 }
 
