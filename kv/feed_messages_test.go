@@ -73,9 +73,9 @@ func TestTheLowestTimeLimitCoversAFullBatchOfMessages(t *testing.T) {
 	f := m.startFeed()
 	m.mustDo("DISKV.SETTINGS command-time-limit 1")
 	q := feedqueue.New(1 << 20)
-	for q.Add(0, false, []byte("a"), []byte("1")) {
+	for q.Add(false, []byte("a"), []byte("1")) {
 	}
-	b := q.Take()
+	b := q.Take()[0]
 	m.mustDo("DISKV.MESSAGES" + strings.Repeat(" publish a 1", b.Messages()))
 	require.Len(t, commandsIn(t, f.bytes()), b.Messages())
 }

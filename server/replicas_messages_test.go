@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resume"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/bubble"
@@ -46,7 +47,7 @@ func TestAReplicaGetsThePlainMessagesOfEveryMemberInOrder(t *testing.T) {
 	})
 }
 
-func TestAMemberThatLagsForwardsItsMessagesToTheFeed(t *testing.T) {
+func TestAReplicaGetsABurstOfMessagesFromAMemberThatLags(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, lagging)
@@ -63,34 +64,74 @@ func TestAMemberThatLagsForwardsItsMessagesToTheFeed(t *testing.T) {
 	})
 }
 
-func TestMessagesForAReplicaWaitForTheNextLeader(t *testing.T) {
+func TestAReplicaGetsMessagesInOrderWhenTheirPublisherChangesItsMember(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout = patience })
+		g := steadyGroup(t, 3)
+		f := g.attachedFeed(t, g.leader())
+		members := []*conn{g.dial(0), g.dial(1), g.dial(2)}
+		const count = 30
+		for i := range count {
+			members[i%len(members)].do(fmt.Sprint("PUBLISH a ", i))
+		}
+		g.stop(g.follower()) // no message waits there
+		for i := range count {
+			require.Equal(t, fmt.Sprint("publish a ", i), f.next())
+		}
+	})
+}
+
+func TestAReplicaMissesAGivenUpMessageThatArrivesLate(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2, forwarding)
+		f, sibling := g.attachedFeed(t, g.leader()), g.dialLeader()
+		require.Equal(t, "OK", sibling.do("DISKV.FORWARDED"))
+		relay := func(turn resume.Turn, payload string) {
+			require.Equal(t, "0", sibling.args("DISKV.REPLICATE", string(turn.Append(nil)), "PUBLISH", "a", payload))
+		}
+		second := resume.Turn{Publisher: 1, Number: 2}
+		second.GiveUp(1)
+		relay(second, "second")
+		relay(resume.Turn{Publisher: 1, Number: 1}, "first")
+		relay(resume.Turn{}, "without a proxy")
+		require.Equal(t, []string{"publish a second", "publish a without a proxy"}, []string{f.next(), f.next()})
+
+		require.Contains(t, g.dialLeader().do("DISKV.REPLICATE turn PUBLISH a m"), "unknown command", "only members send it")
+	})
+}
+
+func TestTheNextLeaderReplicatesMessagesWithoutRepeatingAny(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding)
 		survivor := g.follower()
 		f, c := g.attachedFeed(t, survivor), g.dial(survivor)
 		c.do("PUBLISH a before")
+		require.Equal(t, "publish a before", f.next())
 		g.stop(g.leader())
+		c.await("OK", "SET k v")
 		c.do("PUBLISH a after")
-		require.Equal(t, []string{"publish a before", "publish a after"}, []string{f.next(), f.next()})
+		require.Equal(t, []string{"SET k v", "publish a after"}, []string{f.next(), f.next()})
 	})
 }
 
 func TestMessagesStayOutOfTheLogUnlessTheFeedWantsThem(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 1)
-		c := g.dialLeader()
+		g := steadyGroup(t, 3)
+		c, publisher := g.dialLeader(), g.dial(g.follower())
 		logsMessage := func() bool {
 			before := number(t, c.text("INFO"), "slot_applied")
-			c.do("PUBLISH a m")
+			publisher.do("PUBLISH a m")
 			time.Sleep(100 * time.Millisecond)
 			return number(t, c.text("INFO"), "slot_applied") > before
 		}
 		require.False(t, logsMessage())
-		g.attachedFeed(t, 0)
+		g.attachedFeed(t, g.leader())
 		require.True(t, logsMessage())
 		require.Equal(t, "OK", c.do("CONFIG SET replicate-publish no"))
+		g.AwaitEven()
 		require.False(t, logsMessage())
 		require.Zero(t, number(t, c.text("INFO"), "pubsub_dropped_messages"))
 	})

@@ -111,7 +111,6 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.background.Go(func() { srv.pool.Sweep(srv.eachSecond) })
 	srv.background.Go(func() { srv.broker.Run(srv.pool.Closed(), srv.relayLogged) })
 	srv.background.Go(func() { srv.replicas.Run(srv.pool.Closed()) })
-	srv.background.Go(func() { srv.replicas.Messages.Run(srv.pool.Closed()) })
 	srv.background.Go(func() { srv.onCall.Run(srv.pool.Closed()) })
 	srv.background.Go(srv.handlers.WatchViews)
 	srv.background.Go(srv.watchUsers)
@@ -218,7 +217,7 @@ func (srv *Server) openTracking() *tracking.Table {
 func (srv *Server) BeginRound(r *replica.Replica) {
 	srv.traceScripts(r)
 	srv.duties.BeginRound(r)
-	srv.replicas.Messages.BeginRound(r)
+	srv.replicas.Messages.Propose(r)
 	srv.pipelines.BeginRound(r)
 	srv.users.SeedPassword(r)
 }

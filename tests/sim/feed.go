@@ -60,7 +60,8 @@ func (s *subscriber) renew() {
 // feedsMessages reports whether a command adds plain messages to the feed.
 func feedsMessages(command []byte) bool { return bytes.Contains(command, []byte(feedqueue.Command)) }
 
-// publish has a random member log some plain messages. The feed must have each one at most once, whichever members lead meanwhile.
+// publish has a random member propose some plain messages, as one does that takes itself for the leader.
+// The feed must have each one at most once.
 func (s *subscriber) publish() {
 	s.w.nodes[s.dice.IntN(len(s.w.nodes))].put(func(r *replica.Replica) {
 		if r.Level() < release.ReplicatedMessages {
@@ -69,10 +70,10 @@ func (s *subscriber) publish() {
 		q := feedqueue.New(1 << 10)
 		for range 1 + s.dice.IntN(3) {
 			s.published++
-			q.Add(0, s.dice.chance(0.5), []byte("news"), []byte(strconv.Itoa(s.published)))
+			q.Add(s.dice.chance(0.5), []byte("news"), []byte(strconv.Itoa(s.published)))
 		}
-		cmd := kv.Command{User: kv.Member, Args: q.Take().Args}
-		r.Submit(nil, cmd.Append(nil))
+		cmd := kv.Command{User: kv.Member, Args: q.Take()[0].Args}
+		r.Propose(nil, cmd.Append(nil))
 	})
 }
 

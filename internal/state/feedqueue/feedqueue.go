@@ -1,14 +1,14 @@
 // Package feedqueue collects the messages of plain PUBLISH and SPUBLISH commands for the replication stream.
 //
 // A plain PUBLISH bypasses the log, so that it waits for no fsync. But subscribers at a replica expect its message, and all members
-// derive the replication stream from the log. So the publisher's member logs such messages afterwards, many in one command.
+// derive the replication stream from the log. So the leader logs such messages afterwards, many in one command.
 // That command only appends them to the stream. Without the queue, each message would take a slot and an fsync of its own.
+//
+// Only the leader logs them, and never repeats a command. A copy that waited at another member, or for the next leader, could
+// arrive after the later messages of its publisher.
 package feedqueue
 
-import (
-	"slices"
-	"time"
-)
+import "slices"
 
 // The words of the logged command: DISKV.MESSAGES (publish|spublish) channel message ... They belong to the log format.
 // The stream has them in this lower case, and the messages of scripts and transactions in upper case.
@@ -21,9 +21,6 @@ const (
 // WordsPerMessage is the number of arguments that each message adds to the command.
 const WordsPerMessage = 3
 
-// Linger is the longest time for which messages wait for a write, whose fsync they can share.
-const Linger = 10 * time.Millisecond
-
 const (
 	// batchBytes bounds a batch of several messages, so that the lowest command-time-limit covers it.
 	batchBytes = 128 << 10
@@ -35,13 +32,12 @@ const (
 type Batch struct {
 	Args  [][]byte
 	bytes int64
-	since time.Duration
 }
 
 // Messages returns the number of messages in the batch.
 func (b *Batch) Messages() int { return len(b.Args) / WordsPerMessage }
 
-// Queue holds the messages of one member, from their publication until the outcome of their batch. It is not safe for concurrent use.
+// Queue holds the messages of a leader, from their publication until the outcome of their batch. It is not safe for concurrent use.
 type Queue struct {
 	limit   int64
 	bytes   int64    // of the waiting batches, and of those that were taken but not released
@@ -54,13 +50,13 @@ func New(limit int64) *Queue { return &Queue{limit: limit} }
 var commandWord, publishWord, shardPublishWord = []byte(Command), []byte(Publish), []byte(ShardPublish)
 
 // Add copies a message into the queue. It returns false if the message does not fit.
-func (q *Queue) Add(now time.Duration, toShard bool, channel, payload []byte) (added bool) {
+func (q *Queue) Add(toShard bool, channel, payload []byte) (added bool) {
 	size := int64(overhead + len(channel) + len(payload))
 	if q.bytes+size > q.limit {
 		return false
 	}
 	if len(q.waiting) == 0 || q.last().bytes+size > batchBytes {
-		q.waiting = append(q.waiting, &Batch{Args: [][]byte{commandWord}, since: now})
+		q.waiting = append(q.waiting, &Batch{Args: [][]byte{commandWord}})
 	}
 	name := publishWord
 	if toShard {
@@ -76,26 +72,11 @@ func (q *Queue) Add(now time.Duration, toShard bool, channel, payload []byte) (a
 
 func (q *Queue) last() *Batch { return q.waiting[len(q.waiting)-1] }
 
-// Due returns the time at which the oldest batch must go to the log without a write. ok is false if none waits.
-func (q *Queue) Due() (at time.Duration, ok bool) {
-	switch len(q.waiting) {
-	case 0:
-		return 0, false
-	case 1:
-		return q.waiting[0].since + Linger, true
-	}
-	return q.waiting[0].since, true // it is full
-}
-
-// Take removes and returns the oldest batch, or nil. Its memory counts until [Queue.Release].
-func (q *Queue) Take() *Batch {
-	if len(q.waiting) == 0 {
-		return nil
-	}
-	b := q.waiting[0]
-	q.waiting[0] = nil
-	q.waiting = q.waiting[1:]
-	return b
+// Take removes and returns all batches, the oldest first. The memory of each counts until [Queue.Release].
+func (q *Queue) Take() []*Batch {
+	batches := q.waiting
+	q.waiting = nil
+	return batches
 }
 
 // Release frees the memory of a batch that has its outcome.

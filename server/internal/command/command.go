@@ -51,6 +51,7 @@ type Request struct {
 	StampedAt   uint32         // the version of the directory of subscribers that has stamped it; 0: its stamp must stay
 	Behind      int            // number of the connection's early replies that precede its own
 	Message     *resume.Label  // of a message from a proxy or another member; nil: none
+	Replicated  *resume.Turn   // of a relayed message that this member must add to the replication stream; nil: it must not
 	Stats       *monitor.CommandStats
 	Begun       time.Duration // uptime
 }

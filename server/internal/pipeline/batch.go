@@ -391,7 +391,6 @@ func (b *batch) submit(r *replica.Replica) {
 		b.awaited++
 		b.restamp(part)
 		b.openWindow(part)
-		b.member.Replicas.Submit(r)
 		b.submitWrites(r, part)
 		return
 	}

@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/paxos"
@@ -100,8 +101,8 @@ type Cluster interface {
 
 // Replicas brings the plain messages of clients into the replication stream. Package replicas describes the methods.
 type Replicas interface {
-	Add(kv.Publication)
-	Submit(*replica.Replica)
+	Wanted() bool
+	Add(kv.Publication, resume.Turn)
 }
 
 // Env is all that pipelines know of their member.

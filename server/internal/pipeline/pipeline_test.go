@@ -11,6 +11,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/redis/settle"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -126,8 +127,8 @@ func newWorld(t *testing.T) *world {
 // noReplicas is the replication stream of a group that has none.
 type noReplicas struct{}
 
-func (noReplicas) Add(kv.Publication)      {}
-func (noReplicas) Submit(*replica.Replica) {}
+func (noReplicas) Add(kv.Publication, resume.Turn) {}
+func (noReplicas) Wanted() bool                    { return false }
 
 // worldNode tells the Do of the node from that of the pipeline.
 type worldNode struct{ *world }

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"runtime"
+	"slices"
 	"strconv"
 
 	"diskv/internal/redis/push"
@@ -106,7 +107,11 @@ func (e *executor) publicationOf(req *request) kv.Publication {
 // deliverRelayed delivers the messages of another member.
 func (e *executor) deliverRelayed(messages []*request, receivers []int64) {
 	for i, req := range messages {
-		receivers[i] = e.session.Broker.PublishRelayed(e.publicationOf(req), req.label())
+		message := e.publicationOf(req)
+		receivers[i] = e.session.Broker.PublishRelayed(message, req.label())
+		if req.Replicated != nil {
+			e.member.Replicas.Add(message, *req.Replicated)
+		}
 	}
 }
 
@@ -120,28 +125,49 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 	if len(others) > 0 {
 		e.orderMessages()
 	}
-	var commands [][]byte
+	replicates, leader := e.replicator()
+	all := []recipients{{addrs: others}}
+	if i := slices.Index(others, leader); i >= 0 {
+		all = []recipients{{addrs: slices.Delete(others, i, i+1)}, {addrs: []string{leader}, replicate: true}}
+	}
 	publisher := e.session.Broker.BeginPublishing()
 	for i, req := range messages {
-		var label resume.Label
 		message := e.publicationOf(req)
+		var label resume.Label
 		receivers[i], label = publisher.Publish(message, req.label().Turn)
-		e.member.Replicas.Add(message)
-		if len(others) > 0 {
-			commands = append(commands, encodeRelayed(label, req.Command.Args))
+		if replicates {
+			e.member.Replicas.Add(message, req.label().Turn)
+		}
+		for j := range all {
+			all[j].add(label, req)
 		}
 	}
-	if len(others) == 0 {
-		publisher.End()
-		return
+	for j := range all {
+		all[j].begin(router)
 	}
-	await := router.BeginRelay(others, commands)
 	publisher.End()
-	for i, n := range await() {
-		if e.session.CountsAll() {
-			receivers[i] += n
+	for j := range all {
+		for i, n := range all[j].end() {
+			if e.session.CountsAll() {
+				receivers[i] += n
+			}
 		}
 	}
+}
+
+// replicator returns the member that adds the next messages to the replication stream: this one, the leader at an address, or none.
+// The publisher's member chooses it, because two leaders in a row might both get a message.
+func (e *executor) replicator() (self bool, leader string) {
+	view := e.member.Router.View()
+	switch {
+	case !e.member.Replicas.Wanted():
+		return false, ""
+	case view.Leading:
+		return true, ""
+	case view.Known:
+		return false, view.LeaderAddr
+	}
+	return false, ""
 }
 
 // label returns the label with which a message has come.
@@ -150,27 +176,4 @@ func (req *request) label() resume.Label {
 		return resume.Label{}
 	}
 	return *req.Message
-}
-
-// labelWord and a label precede a relayed message while its member keeps messages.
-const labelWord = "DISKV.ID"
-
-func encodeRelayed(label resume.Label, args [][]byte) []byte {
-	if label.ID.Source == resume.Unnamed {
-		return resp.AppendCommand(nil, args...)
-	}
-	var encoded [resume.MaxLabelBytes]byte
-	return resp.AppendCommand(nil, []byte(labelWord), label.Append(encoded[:0]), args[0], args[1], args[2])
-}
-
-// cutLabel removes the label from a relayed message. It returns nil if there is none.
-func cutLabel(args [][]byte) (_ *resume.Label, rest [][]byte) {
-	if len(args) < 3 || string(args[0]) != labelWord {
-		return nil, args
-	}
-	label, err := resume.ParseLabel(args[1])
-	if err != nil || label.ID.Source < resume.FirstProcess {
-		return nil, args
-	}
-	return &label, args[2:]
 }

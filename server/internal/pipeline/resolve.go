@@ -69,6 +69,7 @@ func (r *resolver) sampleKeys(cmd *command.Command) {
 func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]byte, prefix *relay.Prefix) {
 	by := r.session.Sender()
 	if r.session.Forwarded {
+		cmd.Request.Replicated, args = cutReplicateWord(args)
 		cmd.Request.Message, args = cutLabel(args)
 		by, args = r.session.CutSender(args)
 		r.endsRound = r.endsRound || by.Fresh

@@ -50,7 +50,7 @@ type Hub struct {
 
 // NewHub returns a hub without links.
 func NewHub(n *node.Node, router *route.Router, values *settings.Values) *Hub {
-	h := &Hub{node: n, router: router, settings: values, Messages: newMessages(n, router), attached: make(chan struct{}, 1)}
+	h := &Hub{node: n, router: router, settings: values, Messages: newMessages(n), attached: make(chan struct{}, 1)}
 	atomicptr.Store(&h.links, new([]*Link))
 	return h
 }
@@ -89,7 +89,7 @@ func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
 	if !h.node.Options().Shardmaster() {
 		h.wayBack.observe(node.StoreOf(r), now)
 		h.limitBacklog(node.StoreOf(r).Feed())
-		h.Messages.endRound(node.StoreOf(r))
+		h.Messages.follow(node.StoreOf(r))
 	}
 	for _, l := range h.all() {
 		if l.backlog != nil {
