@@ -396,3 +396,21 @@ func TestAnEarlierSilenceCountsAsTheWaitOfASubscription(t *testing.T) {
 		require.EqualValues(t, -1, frozen.counted("news", "news"), "it knows that its counts are outdated")
 	})
 }
+
+func TestAStallOfLessThanAWaitIsNoSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := newListed(0), newListed(1)
+		d := a.broker.directory
+		d.Renew(paxos.FirstMembers(3).Without(0), 0)
+		const stalled = 2
+		d.peer(stalled).heard = a.Uptime()
+		isSilentAfter := func(pause time.Duration) bool {
+			time.Sleep(pause)
+			b.renew(true)
+			b.deliver(a)
+			return d.HasFallenSilent(stalled)
+		}
+		require.False(t, isSilentAfter(RenewalInterval+patience), "PUBLISH would miss its subscribers")
+		require.True(t, isSilentAfter(time.Millisecond))
+	})
+}
