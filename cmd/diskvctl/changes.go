@@ -79,7 +79,7 @@ func (w *changeWatcher) watch(ctx context.Context) error {
 			return nil
 		case errors.Is(err, errPositionGone):
 			return cli.ExitError{Status: exitNotFound, Err: fmt.Errorf("%w, so changes are missing: "+
-				"read all keys again and start without --from; a larger repl-backlog-size keeps more", err)}
+				"read all keys again and start without --from; a larger repl-backlog-size keeps more, and so does replicate-publish no if clients publish", err)}
 		case broken, isFinal(err), !w.begun && w.missed.IsZero() && time.Since(start) > w.timeout:
 			return err
 		case w.begun && err.Error() != reported:
