@@ -72,8 +72,9 @@ func TestTheLowestTimeLimitCoversAFullBatchOfMessages(t *testing.T) {
 	m := machineAt(t, release.Current)
 	f := m.startFeed()
 	m.mustDo("DISKV.SETTINGS command-time-limit 1")
-	q := feedqueue.New(1 << 20)
-	for q.Add(false, []byte("a"), []byte("1")) {
+	var q feedqueue.Queue
+	for range 10_000 {
+		q.Add(false, []byte("a"), []byte("1"))
 	}
 	b := q.Take()[0]
 	m.mustDo("DISKV.MESSAGES" + strings.Repeat(" publish a 1", b.Messages()))

@@ -161,6 +161,28 @@ func TestALowDiskDropsTheMessagesForReplicasAndCountsThem(t *testing.T) {
 	})
 }
 
+func TestMessagesForReplicasDrawOnTheFreeMemory(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		f, c := g.attachedFeed(t, 0), g.dialLeader()
+		large := strings.Repeat("m", 3<<20)
+		for range 3 { // each one gives its memory back
+			c.args("PUBLISH", "a", large)
+			require.Len(t, f.next(), len("publish a ")+len(large))
+			c.do("PING")
+		}
+		require.Zero(t, number(t, c.text("INFO"), "pubsub_dropped_messages"))
+
+		for i := 0; c.do(fmt.Sprint("SETRANGE k", i, " 1000000 x")) == "1000001"; i++ {
+			require.True(t, strings.HasPrefix(f.next(), "SET"))
+		}
+		time.Sleep(time.Second)
+		c.args("PUBLISH", "a", large)
+		require.EqualValues(t, 1, number(t, c.text("INFO"), "pubsub_dropped_messages"))
+	})
+}
+
 func TestAStandbyGivesItsSubscribersAllMessagesOfItsSource(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -136,7 +136,7 @@ var arrows = map[string][]string{
 	"server/internal/idle":        {"server/node", "replica", "server/internal/defrag", "server/internal/hugepages", "internal/sys"},
 	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/sys"},
 	"server/internal/pubsub":      {"server/internal/mempool", "server/node", "replica", "paxos", "kv", "shard", "internal/state"},
-	"server/internal/replicas":    {"server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/sys"},
+	"server/internal/replicas":    {"server/internal/mempool", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/sys"},
 	"server/internal/mempool":     {},
 	"server/internal/reserve":     {"server/internal/mempool", "internal/sys"},
 	"server/internal/cursors":     {"server/internal/readers", "paxos", "internal/state"},

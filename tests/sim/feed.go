@@ -67,7 +67,7 @@ func (s *subscriber) publish() {
 		if r.Level() < release.ReplicatedMessages {
 			return
 		}
-		q := feedqueue.New(1 << 10)
+		var q feedqueue.Queue
 		for range 1 + s.dice.IntN(3) {
 			s.published++
 			q.Add(s.dice.chance(0.5), []byte("news"), []byte(strconv.Itoa(s.published)))

@@ -31,31 +31,26 @@ const (
 // Batch is one logged command.
 type Batch struct {
 	Args  [][]byte
-	bytes int64
+	Bytes int64 // the sum of [Size] for its messages
 }
 
 // Messages returns the number of messages in the batch.
 func (b *Batch) Messages() int { return len(b.Args) / WordsPerMessage }
 
-// Queue holds the messages of a leader, from their publication until the outcome of their batch. It is not safe for concurrent use.
+// Size returns the memory of one copy of a message.
+func Size(channel, payload []byte) int64 { return int64(overhead + len(channel) + len(payload)) }
+
+// Queue holds the messages that a leader has yet to propose. The zero value is empty. It is not safe for concurrent use.
 type Queue struct {
-	limit   int64
-	bytes   int64    // of the waiting batches, and of those that were taken but not released
 	waiting []*Batch // the oldest first
 }
 
-// New returns a queue that holds at most limit bytes.
-func New(limit int64) *Queue { return &Queue{limit: limit} }
-
 var commandWord, publishWord, shardPublishWord = []byte(Command), []byte(Publish), []byte(ShardPublish)
 
-// Add copies a message into the queue. It returns false if the message does not fit.
-func (q *Queue) Add(toShard bool, channel, payload []byte) (added bool) {
-	size := int64(overhead + len(channel) + len(payload))
-	if q.bytes+size > q.limit {
-		return false
-	}
-	if len(q.waiting) == 0 || q.last().bytes+size > batchBytes {
+// Add copies a message into the queue.
+func (q *Queue) Add(toShard bool, channel, payload []byte) {
+	size := Size(channel, payload)
+	if len(q.waiting) == 0 || q.last().Bytes+size > batchBytes {
 		q.waiting = append(q.waiting, &Batch{Args: [][]byte{commandWord}})
 	}
 	name := publishWord
@@ -65,19 +60,14 @@ func (q *Queue) Add(toShard bool, channel, payload []byte) (added bool) {
 	both := slices.Concat(channel, payload)
 	b := q.last()
 	b.Args = append(b.Args, name, both[:len(channel)], both[len(channel):])
-	b.bytes += size
-	q.bytes += size
-	return true
+	b.Bytes += size
 }
 
 func (q *Queue) last() *Batch { return q.waiting[len(q.waiting)-1] }
 
-// Take removes and returns all batches, the oldest first. The memory of each counts until [Queue.Release].
+// Take removes and returns all batches, the oldest first.
 func (q *Queue) Take() []*Batch {
 	batches := q.waiting
 	q.waiting = nil
 	return batches
 }
-
-// Release frees the memory of a batch that has its outcome.
-func (q *Queue) Release(b *Batch) { q.bytes -= b.bytes }

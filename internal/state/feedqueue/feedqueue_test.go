@@ -8,36 +8,27 @@ import (
 )
 
 func TestMessagesShareABatchUntilItIsTaken(t *testing.T) {
-	q := New(1 << 20)
+	var q Queue
 	payload := []byte("one")
-	require.True(t, q.Add(false, []byte("a"), payload))
+	q.Add(false, []byte("a"), payload)
 	copy(payload, "two") // a connection reuses its buffer
-	require.True(t, q.Add(true, []byte("b"), payload))
+	q.Add(true, []byte("b"), payload)
 
 	b := q.Take()[0]
 	require.Equal(t, "diskv.messages publish a one spublish b two", string(bytes.Join(b.Args, []byte(" "))))
 	require.Equal(t, 2, b.Messages())
+	require.Equal(t, 2*Size([]byte("a"), payload), b.Bytes)
 	require.Empty(t, q.Take())
 }
 
 func TestOnlyALoneMessageExceedsTheSizeOfABatch(t *testing.T) {
-	q := New(1 << 20)
+	var q Queue
 	for _, size := range []int{1, batchBytes / 2, batchBytes / 2, 2 * batchBytes, 1} {
-		require.True(t, q.Add(false, nil, make([]byte, size)))
+		q.Add(false, nil, make([]byte, size))
 	}
 	var counts []int
 	for _, b := range q.Take() {
 		counts = append(counts, b.Messages())
 	}
 	require.Equal(t, []int{2, 1, 1, 1}, counts)
-}
-
-func TestABatchCountsUntilItsRelease(t *testing.T) {
-	q := New(1000)
-	require.False(t, q.Add(false, nil, make([]byte, 1000)))
-	require.True(t, q.Add(false, nil, make([]byte, 500)))
-	b := q.Take()[0]
-	require.False(t, q.Add(false, nil, make([]byte, 500)))
-	q.Release(b)
-	require.True(t, q.Add(false, nil, make([]byte, 500)))
 }

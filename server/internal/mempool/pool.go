@@ -33,6 +33,7 @@ const (
 	Replies                      // unsent ones, and reservations for those of running writes
 	Messages                     // unsent ones
 	KeptMessages                 // recent ones, for subscribers that resume
+	FeedMessages                 // plain ones on their way into the replication stream, with their copies
 	LongReads                    // their working memory
 	firstLasting
 )
@@ -67,6 +68,7 @@ func rulesFor(limit int64) [kinds]rule {
 		Replies:      {min(8*mib, limit/32), limit / 8},
 		Messages:     {min(32*mib, limit/8), limit / 8},
 		KeptMessages: {limit / 128, limit / 64},
+		FeedMessages: {limit / 128, min(128*mib, limit/8)}, // they must leave most of the leader's queue to writes
 		LongReads:    {64 * mib, limit / 4},
 
 		Connections:   {1000 * ConnectionBytes, limit},

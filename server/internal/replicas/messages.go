@@ -10,34 +10,33 @@ import (
 	"diskv/internal/state/feedqueue"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/mempool"
 	"diskv/server/node"
 )
 
-// queueShare is the divisor of --max-memory for the queue, as for the messages that wait for subscribers.
-const queueShare = 32
-
-// maxQueue leaves most of the leader's queue of proposals to writes, so that messages never cause their refusal.
-const maxQueue = 32 << 20
+// copies is the number of times that a message is in memory: in the queue, in its command, in its slot and in the log's buffer.
+const copies = 4
 
 // Messages logs the plain messages that this member delivers as the leader; see [feedqueue]. No publisher waits for that.
-// A message is dropped if the disk is low, if the queue is full, or if the member no longer leads.
+// A message is dropped if the disk is low, if the pool lacks the memory, or if the member no longer leads.
 //
 // Each round proposes the queue before its inputs. So the messages share the fsync of the next write, and precede those of a later script.
 type Messages struct {
-	node *node.Node
+	node   *node.Node
+	memory *mempool.Pool
 
 	wanted  atomic.Bool // by the state, as of the last round
 	waiting atomic.Bool // the queue has a batch
 	dropped atomic.Int64
 
 	mu    sync.Mutex
-	queue *feedqueue.Queue
+	queue feedqueue.Queue
 	turns resume.Turns
 	wake  *time.Timer // begins a round if nothing else does; nil before the first message
 }
 
 func newMessages(n *node.Node) *Messages {
-	return &Messages{node: n, queue: feedqueue.New(min(n.Options().MaxMemoryBytes/queueShare, maxQueue))}
+	return &Messages{node: n, memory: n.Reserve().Pool()}
 }
 
 // Wanted reports whether the feed wants plain messages. Every member knows that.
@@ -54,11 +53,12 @@ func (m *Messages) Add(p kv.Publication, turn resume.Turn) {
 	if inOrder := m.turns.Take(turn); !inOrder {
 		return
 	}
-	added := m.queue.Add(p.Scope == kv.ToShard, p.Channel, p.Payload)
-	if !added {
+	paid := m.memory.TryAdd(mempool.FeedMessages, copies*feedqueue.Size(p.Channel, p.Payload))
+	if !paid {
 		m.dropped.Add(1)
 		return
 	}
+	m.queue.Add(p.Scope == kv.ToShard, p.Channel, p.Payload)
 	if waited := m.waiting.Swap(true); !waited {
 		m.wake = time.AfterFunc(node.TickInterval, m.requestRound)
 	}
@@ -107,7 +107,5 @@ func (b *proposedBatch) Finish(reply replica.Reply) {
 	if reply.Outcome != replica.Done || bytes.HasPrefix(reply.Data, []byte("-")) {
 		m.dropped.Add(int64(b.Messages()))
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.queue.Release(b.Batch)
+	m.memory.Add(mempool.FeedMessages, -copies*b.Bytes)
 }
