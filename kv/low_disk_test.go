@@ -170,7 +170,7 @@ func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
 		"DISKV.EXEC k 0 2 DEL absent 2 GET k 2 DEL jobs": true,
 
 		"DEL absent": false, "EXPIRE jobs 10": false, "LPOP jobs": false, "RPOPLPUSH jobs jobs": false, "SREM members absent": false,
-		"EVAL return 0": false, "SCRIPT LOAD return": false, "PUBLISH news x": false,
+		"EVAL return 0": false, "SCRIPT LOAD return": false, "PUBLISH news x": false, "DISKV.MESSAGES publish news x": false,
 		"DISKV.EXEC k 0 2 DEL absent": false, "DISKV.EXEC k 0 2 DEL jobs 3 PUBLISH news x": false,
 	} {
 		refusal := m.Store.RefuseOnLowDisk(m.encode(strings.Fields(line)...), m.Now, kv.LogSpace{ForDeletions: 100_000})

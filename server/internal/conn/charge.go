@@ -18,9 +18,6 @@ import (
 // Others may wait for a command whose sender is slow. So after arrivalTime it gives way: see stalled.go.
 
 const (
-	// Copies is the memory of a command on its way through the log, in multiples of its size: its arguments, its encoding, the
-	// entry of the log, and the message to the other members.
-	Copies = 4
 	// uploadBytes is the size above which a command is an upload. It does not join the batch before it.
 	uploadBytes = 256 << 10
 	// The connections own equal parts of the memory for commands divided by ownShare, and each at least leastOwn bytes.
@@ -67,9 +64,9 @@ func (c *Conn) kindOf(size int64) mempool.Kind {
 // need returns the bytes of the account for a batch and a command of some size.
 func (c *Conn) need(batch, size int64) int64 {
 	if size > uploadBytes {
-		return batch + Copies*size
+		return batch + mempool.Copies*size
 	}
-	return max(batch+Copies*size-c.pool.own.Load(), 0)
+	return max(batch+mempool.Copies*size-c.pool.own.Load(), 0)
 }
 
 // isPaid reports whether the present command may have some size without a further charge. A client without a login has small
@@ -124,7 +121,7 @@ func (c *Conn) chargeWithin(size int64, patience time.Duration) (paid bool) {
 		}
 	}
 	if size >= 2*c.charge.command {
-		awaitCollector(Copies * size)
+		awaitCollector(mempool.Copies * size)
 	}
 	c.charge.command = size
 	return true
@@ -186,7 +183,7 @@ func (c *Conn) AwaitOthers() (stop func()) {
 	}
 	parked := make(chan struct{})
 	timer := time.AfterFunc(lookAgain, func() {
-		a.Park(bytes / Copies * 2)
+		a.Park(bytes / mempool.Copies * 2)
 		close(parked)
 	})
 	return func() {

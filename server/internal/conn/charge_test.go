@@ -53,7 +53,7 @@ func TestACrowdWaitsForTheCommandsThatRun(t *testing.T) {
 		bubble.Run(t, name, func(t *testing.T) {
 			const clients, fsync = 60, 400 * time.Millisecond
 			pool := startFullPool(t)
-			fitting := pool.Memory.Limit(mempool.Commands) / int64(Copies*size)
+			fitting := pool.Memory.Limit(mempool.Commands) / int64(mempool.Copies*size)
 			var running, most atomic.Int64
 			all := crowd(t, pool, clients, commandOf("call", size), func(*Conn) {
 				most.Store(max(most.Load(), running.Add(1)))
@@ -97,7 +97,7 @@ func TestASlowSenderGivesUpItsMemory(t *testing.T) {
 		pool := startFullPool(t)
 		crowd(t, pool, 2, commandOf("slow", 4<<20)[:100], nil)
 		time.Sleep(arrivalTime + lookAgain)
-		require.LessOrEqual(t, pool.Memory.Total(), int64(Copies*5<<20), "at most one keeps its reservation")
+		require.LessOrEqual(t, pool.Memory.Total(), int64(mempool.Copies*5<<20), "at most one keeps its reservation")
 		require.Positive(t, pool.Memory.Used(mempool.Backlog))
 	})
 }
@@ -178,7 +178,7 @@ func TestACommandKeepsItsMemoryUntilItsBatchEnds(t *testing.T) {
 		p.send(commandOf("call", largeCommand))
 		require.Equal(t, "call", p.next())
 		synctest.Wait()
-		require.GreaterOrEqual(t, pool.Memory.Total(), int64(Copies*largeCommand))
+		require.GreaterOrEqual(t, pool.Memory.Total(), int64(mempool.Copies*largeCommand))
 		p.conn.EndBatch()
 		require.EqualValues(t, mempool.ConnectionBytes, pool.Memory.Total())
 	})

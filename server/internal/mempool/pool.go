@@ -49,6 +49,10 @@ const (
 	kinds
 )
 
+// Copies is the memory of a command on its way through the log, in multiples of its size: its arguments, its encoding, the
+// entry of the log, and the message to the other members.
+const Copies = 4
+
 // ConnectionBytes is the memory of an idle connection, with the stack of its goroutine.
 const ConnectionBytes = 12 << 10
 

@@ -16,6 +16,7 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/internal/mempool"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"
 )
@@ -190,7 +191,7 @@ const requestBytes, wordBytes = 768, 64
 
 // memoryWith returns the memory of the batch with a further request of some size.
 func (b *batch) memoryWith(req *command.Request, size int) int {
-	return conn.Copies*(b.bytes+size) + max(b.expected+b.probableReply(req), cap(b.replies)) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
+	return mempool.Copies*(b.bytes+size) + max(b.expected+b.probableReply(req), cap(b.replies)) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
 }
 
 // probableReply returns the bytes that the reply to a read will probably take without counting as unsent. A crowd may

@@ -14,9 +14,6 @@ import (
 	"diskv/server/node"
 )
 
-// copies is the number of times that a message is in memory: in the queue, in its command, in its slot and in the log's buffer.
-const copies = 4
-
 // Messages logs the plain messages that this member delivers as the leader; see [feedqueue]. No publisher waits for that.
 // A message is dropped if the disk is low, if the pool lacks the memory, or if the member no longer leads.
 //
@@ -39,7 +36,7 @@ func newMessages(n *node.Node) *Messages {
 	return &Messages{node: n, memory: n.Reserve().Pool()}
 }
 
-// Wanted reports whether the feed wants plain messages. Every member knows that.
+// Wanted reports whether the feed wants plain messages, as far as this member has applied the log.
 func (m *Messages) Wanted() bool { return m.wanted.Load() }
 
 // Add queues a copy of a message, unless its proxy has given it up and sent a later one. It never blocks.
@@ -53,7 +50,7 @@ func (m *Messages) Add(p kv.Publication, turn resume.Turn) {
 	if inOrder := m.turns.Take(turn); !inOrder {
 		return
 	}
-	paid := m.memory.TryAdd(mempool.FeedMessages, copies*feedqueue.Size(p.Channel, p.Payload))
+	paid := m.memory.TryAdd(mempool.FeedMessages, mempool.Copies*feedqueue.Size(p.Channel, p.Payload))
 	if !paid {
 		m.dropped.Add(1)
 		return
@@ -107,5 +104,5 @@ func (b *proposedBatch) Finish(reply replica.Reply) {
 	if reply.Outcome != replica.Done || bytes.HasPrefix(reply.Data, []byte("-")) {
 		m.dropped.Add(int64(b.Messages()))
 	}
-	m.memory.Add(mempool.FeedMessages, -copies*b.Bytes)
+	m.memory.Add(mempool.FeedMessages, -mempool.Copies*b.Bytes)
 }
