@@ -169,7 +169,7 @@ func (m *Image) HasUsers() bool { return m.setup.users.Version != 0 }
 // omits those that each new group turns on by itself.
 func (m *Image) ChangedSettings() (names []string) {
 	for _, g := range GroupSettings {
-		if field := g.field(&m.setup.settings); *field != g.initial && !setByNewGroup(&m.setup.settings, field) {
+		if !g.isUnchosen(*g.field(&m.setup.settings)) {
 			names = append(names, g.Name)
 		}
 	}

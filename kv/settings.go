@@ -2,6 +2,7 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -21,7 +22,8 @@ import (
 type GroupSetting struct {
 	Name, Alias string
 	Syntax
-	initial int64
+	initial int64 // in an empty log
+	ofNew   int64 // in a new group that has the setting's level
 	field   func(*command.Settings) *int64
 	level   release.Level
 	shared  bool
@@ -32,18 +34,21 @@ type GroupSetting struct {
 //go:noinline
 func groupSetting(name string, syntax Syntax, field func(*command.Settings) *int64, level release.Level) *GroupSetting {
 	def := settingdef.Named(name)
-	initial, refusal := syntax.Parse([]byte(def.Default))
-	if refusal != "" {
-		panic("kv: the default of " + name + ": " + refusal)
+	parse := func(text string) int64 {
+		value, refusal := syntax.Parse([]byte(text))
+		if refusal != "" {
+			panic("kv: the default of " + name + ": " + refusal)
+		}
+		return value
 	}
-	return &GroupSetting{Name: name, Alias: def.Alias, Syntax: syntax, initial: initial, field: field, level: level, shared: def.Scope == settingdef.Cluster}
+	return &GroupSetting{
+		Name: name, Alias: def.Alias, Syntax: syntax, initial: parse(cmp.Or(def.Former, def.Default)), ofNew: parse(def.Default),
+		field: field, level: level, shared: def.Scope == settingdef.Cluster,
+	}
 }
 
-// startingAt sets the value of an empty log, if that is not the default. A new group logs the default; see [setByNewGroup].
-func (g *GroupSetting) startingAt(initial int64) *GroupSetting {
-	g.initial = initial
-	return g
-}
+// isUnchosen reports whether a group may have a value although nobody has set it.
+func (g *GroupSetting) isUnchosen(value int64) bool { return value == g.initial || value == g.ofNew }
 
 // Level returns the feature level that introduced the setting.
 func (g *GroupSetting) Level() release.Level { return g.level }
@@ -73,22 +78,22 @@ var GroupSettings = []*GroupSetting{
 	groupSetting("lfu-decay-time", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First),
 	groupSetting("lfu-log-factor", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First),
 	groupSetting("list-max-listpack-size", IntegerSyntax(math.MinInt32, math.MaxInt32), func(g *command.Settings) *int64 { return &g.ListSize }, release.Second),
-	groupSetting("local-reads", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads).startingAt(0),
+	groupSetting("local-reads", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads),
 	groupSetting("log-clients", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients),
 	groupSetting("maxmemory", anySize, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second),
 	groupSetting("maxmemory-policy", policySyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First),
 	groupSetting("notify-keyspace-events", eventSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First),
 	groupSetting("rdb-dialect", ChoiceSyntax(rdb.DialectNames...), func(g *command.Settings) *int64 { return &g.Dialect }, release.Second),
-	groupSetting("redis-version", versionSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.RedisVersion) }, release.VersionSetting).startingAt(int64(release.OldGroupRedis)),
+	groupSetting("redis-version", versionSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.RedisVersion) }, release.VersionSetting),
 	groupSetting("repl-backlog-size", SizeSyntax(1, math.MaxInt64), func(g *command.Settings) *int64 { return &g.FeedBacklog }, release.Second),
 	groupSetting("repl-backlog-ttl", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.FeedLife }, release.Second),
 	groupSetting("replica-modules", modulesSyntax, func(g *command.Settings) *int64 { return &g.ReplicaModules }, release.Documents),
-	groupSetting("replicate-publish", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.ReplicatePublish }, release.ReplicatedMessages).startingAt(0),
+	groupSetting("replicate-publish", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.ReplicatePublish }, release.ReplicatedMessages),
 	groupSetting("script-forbidden-commands", forbiddenSyntax, func(g *command.Settings) *int64 { return &g.ForbiddenInScripts }, release.ForbiddenInScripts),
 	groupSetting("set-max-intset-entries", anyCount, func(g *command.Settings) *int64 { return &g.IntsetEntries }, release.First),
 	groupSetting("set-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.SetEntries }, release.Second),
 	groupSetting("set-max-listpack-value", anySize, func(g *command.Settings) *int64 { return &g.SetValue }, release.Second),
-	groupSetting("standalone-replies", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second).startingAt(0),
+	groupSetting("standalone-replies", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.StandaloneReplies }, release.Second),
 	groupSetting("stream-idmp-duration", IntegerSyntax(1, stream.MaxDuration), func(g *command.Settings) *int64 { return &g.IdmpDuration }, release.IdempotentProducers),
 	groupSetting("stream-idmp-maxsize", IntegerSyntax(1, stream.MaxMessages), func(g *command.Settings) *int64 { return &g.IdmpMessages }, release.IdempotentProducers),
 	groupSetting("stream-node-max-bytes", anySize, func(g *command.Settings) *int64 { return &g.StreamNodeBytes }, release.First),
@@ -103,6 +108,15 @@ func initialSettings() (all command.Settings) {
 		*g.field(&all) = g.initial
 	}
 	return all
+}
+
+// setDefaults gives a new group the defaults that its feature level has.
+func setDefaults(all *command.Settings, l release.Level) {
+	for _, g := range GroupSettings {
+		if g.ofNew != g.initial && g.level <= l {
+			*g.field(all) = g.ofNew
+		}
+	}
 }
 
 // Setting returns the present value of a setting.
@@ -122,14 +136,6 @@ func (s *Store) LogsClients() bool {
 
 // RedisVersion returns the setting redis-version.
 func (s *Store) RedisVersion() release.RedisVersion { return s.setup.settings.RedisVersion }
-
-// setByNewGroup reports whether a new group may have changed a field of the settings by itself.
-func setByNewGroup(all *command.Settings, field *int64) bool {
-	if field == (*int64)(&all.RedisVersion) {
-		return all.RedisVersion == release.NewGroupRedis
-	}
-	return field == &all.StandaloneReplies || field == &all.LocalReads || field == &all.ReplicatePublish
-}
 
 // settingsAt returns the number of settings that a feature level has.
 func settingsAt(l release.Level) (n int) {

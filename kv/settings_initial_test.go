@@ -5,10 +5,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 )
 
-// Old logs and images rely on these facts. To give new groups another default, keep the old value with startingAt.
+// Old logs and images rely on these facts. To give new groups another default, keep the old value as the Former one of settingdef.
 func TestTheTableOfSettingsKeepsTheLogFormat(t *testing.T) {
 	require.Equal(t, command.Settings{
 		Policy: command.NoEviction, LfuDecayMinutes: 1, LfuLogFactor: 10,
@@ -16,6 +17,11 @@ func TestTheTableOfSettingsKeepsTheLogFormat(t *testing.T) {
 		StreamNodeEntries: 100, StreamNodeBytes: 4096, IdmpDuration: 100, IdmpMessages: 100, HllSparseBytes: 3000,
 		TimeLimit: 10_000, LogClients: 1, RedisVersion: 0x07_02_04, FeedBacklog: 32 << 20, FeedLife: 3600,
 	}, initialSettings())
+	newGroup := initialSettings()
+	newGroup.StandaloneReplies, newGroup.LocalReads, newGroup.ReplicatePublish, newGroup.RedisVersion = 1, 1, 1, 0x08_00_00
+	got := initialSettings()
+	setDefaults(&got, release.ReplicatedMessages)
+	require.Equal(t, newGroup, got, "another default for new groups needs a feature level")
 	var unshared []string
 	for _, g := range GroupSettings {
 		if !g.Shared() {

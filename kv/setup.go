@@ -112,8 +112,7 @@ func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users,
 	for _, each := range GroupSettings {
 		_, entered := g.ledger.Find(setup.Setting, each.Name)
 		field := each.field(&settings)
-		unchosen := *field == each.initial || setByNewGroup(&settings, field)
-		if unchosen && field != &settings.StandaloneReplies && !entered {
+		if each.isUnchosen(*field) && field != &settings.StandaloneReplies && !entered {
 			*field = *each.field(&theirs)
 		}
 	}

@@ -162,16 +162,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		return
 	}
 	if s.logTime == 0 {
-		s.setup.settings.StandaloneReplies = 1
-		if l >= release.LocalReads {
-			s.setup.settings.LocalReads = 1
-		}
-		if l >= release.VersionSetting {
-			s.setup.settings.RedisVersion = release.NewGroupRedis
-		}
-		if l >= release.ReplicatedMessages {
-			s.setup.settings.ReplicatePublish = 1
-		}
+		setDefaults(&s.setup.settings, l)
 	}
 	if l >= release.Tombstones && !s.has(release.Tombstones) {
 		s.space.BeginTombstones()

@@ -21,6 +21,8 @@ type Setting struct {
 	Unit  Unit
 	// Default is the value in a new group, as CONFIG SET takes it. A size is a bare number.
 	Default string
+	// Former is the value in a group from before that default, if it is another one. It belongs to the log format.
+	Former string
 	// Implied says in words what holds without a value, if Default is empty.
 	Implied string
 	// Help is the description. In that of a flag, backquotes mark the placeholder of the value.

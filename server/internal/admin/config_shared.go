@@ -50,15 +50,6 @@ func (e entry) editOf(users *acl.Users) [][]byte {
 
 const standaloneReplies = "standalone-replies"
 
-// hasDefault is false for a setting whose first value depends on the release that formed the group.
-func hasDefault(p *setting) bool {
-	switch p.name {
-	case standaloneReplies, "redis-version", "local-reads", "replicate-publish":
-		return false
-	}
-	return true
-}
-
 // note is the state of noteFile.
 type note struct {
 	mu       sync.Mutex
@@ -125,14 +116,15 @@ func (s *Service) readNote() {
 	}
 }
 
-// removal returns the entry for a line that is gone. The default user keeps its password and rules.
+// removal returns the entry for a line that is gone. The default user keeps its password and rules. A setting keeps
+// its value if its default depends on the release that formed the group.
 func removal(key string) entry {
 	e := entry{key: key}
 	name, isUser := strings.CutPrefix(key, userKey)
 	switch p := findSetting(key); {
 	case isUser && name != acl.Default:
 		e.edit = arguments("DELUSER", name)
-	case p != nil && !p.secret && hasDefault(p) && (p.group != nil || p.edit != nil):
+	case p != nil && !p.secret && (p.group != nil || p.edit != nil) && p.def.Former == "":
 		e = settingEntry(p, p.def.Default)
 	}
 	e.gone = true
