@@ -24,8 +24,8 @@ const (
 	settleTime   = 3 * time.Second
 )
 
-// watchWork records when the group works: all members run and have had the same leader for a
-// while.
+// watchWork records when the group works: for a while, all members have run with the same leader, and a majority
+// could write. Without that no entry keeps the time, so a restart with a wrong wall clock cannot know it.
 func (w *group) watchWork() {
 	var since time.Duration
 	var last *node
@@ -36,7 +36,7 @@ func (w *group) watchWork() {
 				leader = nil
 			}
 		}
-		if leader == nil || leader != last {
+		if leader == nil || leader != last || !w.majorityCanSync() {
 			since = w.now
 		} else if w.now-since > settleTime {
 			w.clockFaults.works = append(w.clockFaults.works, w.now-workInterval)

@@ -35,6 +35,17 @@ func (w *group) hang(length time.Duration, members ...*node) {
 	}
 }
 
+// majorityCanSync reports whether the disks of most members do not hang.
+func (w *group) majorityCanSync() bool {
+	syncing := 0
+	for _, n := range w.nodes {
+		if w.now >= n.disk.hangsUntil {
+			syncing++
+		}
+	}
+	return syncing > len(w.nodes)/2
+}
+
 // hangWhileIdle lets some disks of a whole group hang. Exactly their members must say so, and all must be back afterwards.
 func (w *group) hangWhileIdle() {
 	d := w.newDice(99)
