@@ -99,7 +99,7 @@ type MemberStatus struct {
 	Sending, Sent  int64
 	CopySource     paxos.ReplicaID
 	CopyThroughput int64 // bytes per second, lately
-	// Behind means that it lacks a slot of ten seconds ago, or any chosen one while it gets no entries for its low disk.
+	// Behind means that it copies a snapshot, lacks a slot of ten seconds ago, or lacks any chosen one while it gets no entries for its low disk.
 	// Stalled means that its disk takes no writes.
 	Behind, Stalled bool
 	// CopyProblem says why this leader has given up several copies in a row.
@@ -170,7 +170,8 @@ func (r *Replica) memberStatuses() []MemberStatus {
 		match, heard := r.core.Match(id)
 		out[id] = MemberStatus{Match: match, Silence: r.now.Mono - heard, Held: r.core.Held(id), Current: current.Has(id)}
 		leftOut := r.core.Spares(id) && r.core.Held(id) < r.core.Commit()
-		out[id].Behind = id != r.id.Index && (leftOut || r.appliedHistory.lacks(r.core, id))
+		p := r.transfers.Progress(r.now.Mono, id)
+		out[id].Behind = id != r.id.Index && (leftOut || p.Snapshot.Size > 0 || r.appliedHistory.lacks(r.core, id))
 		standing := r.diskReports.recent(r.now.Mono, id)
 		out[id].Stalled = standing.Stalled
 		out[id].AsksForPermit = standing.Ask != 0
@@ -178,7 +179,6 @@ func (r *Replica) memberStatuses() []MemberStatus {
 		if out[id].Behind {
 			out[id].CopyProblem = r.transfers.Problem(id)
 		}
-		p := r.transfers.Progress(r.now.Mono, id)
 		out[id].Sending, out[id].Sent = p.Snapshot.Size, p.Bytes
 		out[id].CopySource, out[id].CopyThroughput = p.Source, p.Throughput
 	}

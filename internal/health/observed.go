@@ -50,7 +50,7 @@ const (
 	Follower State = "follower"
 	Waiting  State = "waiting" // has its data, and waits for a majority
 	CutOff   State = "cut off" // has its data, but no contact with the leader
-	Behind   State = "behind"  // follows, but lacks the slots of ten seconds ago
+	Behind   State = "behind"  // follows, but copies a snapshot, or lacks the slots of ten seconds ago
 	Hung     State = "disk hangs"
 	Lost     State = "disk lost"
 	Joining  State = "joining" // catches up, and does not count yet

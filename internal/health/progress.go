@@ -165,6 +165,9 @@ func (j *judge) laggards(leader *Member) {
 		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() && m.State != Down {
 			lag := "is more than 10 seconds behind"
 			next := "Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "
+			if leader.Facts.place(id).CopiesSnapshot {
+				lag = "copies a snapshot"
+			}
 			if m.Facts != nil && m.Facts.LacksSpace() {
 				lag = "is behind and low on disk space"
 				next = fmt.Sprintf("Free at least %s on the disk of %s. ", Size(m.Facts.spaceToFree()), m.place())

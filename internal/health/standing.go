@@ -46,6 +46,8 @@ type Place struct {
 	Unheard  bool          // it has no part in choosing entries now
 	Silence  time.Duration // 0: unknown
 	Progress string        // of its copy of the data, if it makes one
+	// CopiesSnapshot means that this copy is of a snapshot, and not of the log.
+	CopiesSnapshot bool
 }
 
 // place returns what a member knows of another one. f may be nil.
@@ -102,6 +104,7 @@ func (r *reader) place(id int) (_ Place, exists bool) {
 	switch {
 	case p.Unheard || member["held"] == "":
 	case size > 0:
+		p.CopiesSnapshot = true
 		p.Progress = Copy{Bytes: member.number("snapshot_sent"), Total: size, Throughput: member.number("snapshot_bytes_per_second")}.String()
 	default:
 		p.Progress = fmt.Sprintf("copies the log: slot %d of %d", member.number("held"), r.number("slot_last"))

@@ -54,6 +54,8 @@ func outlookOf(s *node.Status, leader string) outlook {
 			others = append(others, absence(int(id), d))
 		case m.Stalled:
 			others = append(others, fmt.Sprintf("The disk of member %d takes no writes.", id))
+		case m.Sending > 0:
+			others = append(others, fmt.Sprintf("Member %d copies a snapshot.", id))
 		case m.Behind:
 			others = append(others, fmt.Sprintf("Member %d is more than 10 seconds behind, or gets no writes for its low disk.", id))
 		case m.Damaged:
