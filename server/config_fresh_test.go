@@ -2,9 +2,6 @@ package server_test
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -155,42 +152,5 @@ func TestConfigGetAtALaggingFollowerOfAFullLeader(t *testing.T) {
 
 		repair()
 		requireShown(t, get, "hash-max-listpack-entries", "7")
-	})
-}
-
-func TestAMemberWithoutStateKnowsThatItLacksTheSettings(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 3, forwarding, func(o *server.Options) {
-			o.MaxCopyThroughput = 1000
-			o.Replica.SnapshotMinBytes = 64 << 10
-			o.SegmentBytes = 64 << 10
-		})
-		c := g.served(g.leader())
-		c.await("OK", "CONFIG SET command-time-limit 30s")
-		for i := range 8 {
-			value := make([]byte, 500_000)
-			_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(value)
-			require.Eventually(t, func() bool { return c.args("SET", fmt.Sprint(i), string(value)) == "OK" }, patience, time.Millisecond)
-		}
-		g.AwaitEven()
-		for i := range 3 { // no member keeps the start of the log
-			g.Save(i)
-			g.stop(i)
-			g.start(i)
-			g.awaitReady()
-		}
-		follower := g.follower()
-		g.stop(follower)
-		require.NoError(t, os.RemoveAll(g.opts[follower].Dir))
-		g.Options[follower].ConfigFile = filepath.Join(t.TempDir(), "conf")
-		g.Run(follower)
-
-		c = g.dial(follower)
-		c.await("500000", "STRLEN 0")
-		requireShown(t, c, "command-time-limit", "30000")
-		for _, line := range []string{"HEXPIRE h 1 FIELDS 1 f", "CONFIG SET command-time-limit 1s", "CONFIG REWRITE", "DISKV.OPTION databases 20"} {
-			require.Contains(t, g.dial(follower).do(line), "-LOADING this member copies", line)
-		}
 	})
 }

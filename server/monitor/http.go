@@ -86,6 +86,9 @@ func (m *Monitor) readyz(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		s.Ready, s.Why = readiness(&s)
 	}
+	if s.Ready && m.router.View().Copying { // as for a proxy; the status calls it a follower that is behind
+		s.Ready, s.Why = false, "this member has fallen behind, and copies a snapshot"
+	}
 	commit := s.Commit
 	if err == nil && s.Ready && s.Leader != s.Identity.Index {
 		commit, err = m.router.AskLeader(r.Context(), s.Leader)

@@ -99,6 +99,7 @@ func (srv *Server) greet(socket net.Conn, at port) {
 	case err == nil:
 		if !member {
 			srv.pool.KeepAlive(socket)
+			srv.router.AwaitSettings()
 		}
 		srv.traffic.Connections.Add(1)
 		shutdown := srv.serve(srv.pool.NewConn(socket, first[:]), at, member)

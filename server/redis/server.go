@@ -96,7 +96,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv := &Server{
 		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics, shutdowns: make(chan net.Conn, 1),
 		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), memory: n.Reserve().Pool(),
-		limits: limits.New(o, func() release.Level { return router.View().Level }, int(unsafe.Sizeof(command.Command{}))),
+		limits: limits.New(o, func() release.Level { return levelOfLimits(router.View()) }, int(unsafe.Sizeof(command.Command{}))),
 	}
 	srv.broker = pubsub.NewBroker(o.MaxMemoryBytes, srv.memory)
 	srv.broker.OnAnnouncement(handlers.Announcer(router))
@@ -310,4 +310,12 @@ func (srv *Server) Close() {
 		_ = unheard.Close()
 	default:
 	}
+}
+
+// levelOfLimits returns the feature level that bounds the size of commands. A stateless member only forwards them, so its leader decides.
+func levelOfLimits(v *route.View) release.Level {
+	if v.Stateless {
+		return release.Current
+	}
+	return v.Level
 }

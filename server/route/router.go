@@ -55,6 +55,8 @@ type Router struct {
 
 	unsettledRounds atomic.Int64 // consecutive rounds of findLeaders in which a group may have awaited shards
 
+	leadersSettings leadersSettings
+
 	levelAsked time.Time // used by followLevel only
 
 	placement *placement // nil in a shardmaster; used by the loop only
@@ -72,6 +74,7 @@ func New(n *node.Node, addr string) *Router {
 		probeLinks: newOutbound(1 << 20), reportLinks: newOutbound(maxReport), reporting: make(chan struct{}, parallelReports),
 	}
 	rt.forwardLinks = newForwardLinks(rt.LinkName())
+	rt.leadersSettings.known = make(chan struct{})
 	rt.introduce(rt.queryLinks)
 	rt.introduce(rt.probeLinks)
 	rt.forwardLinks.maxElems = max(int(rt.opts.MaxMemoryBytes/parsedValueMemory), resp.DefaultMaxElems)
@@ -129,6 +132,9 @@ func (rt *Router) Start() {
 		}
 	})
 	rt.tasks.Go(rt.followCluster)
+	if !rt.opts.Shardmaster() {
+		rt.tasks.Go(rt.followSettings)
+	}
 }
 
 // followCluster starts the questions to other groups as soon as this one is part of a cluster.
@@ -201,6 +207,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	next := *old
 	next.Level = r.Level()
 	next.Stateless = r.HasLostDisk() && r.Applied() == 0
+	next.Copying = r.Receiving()
 	if m := r.Members(); m != old.Members {
 		rt.setMembers(&next, m)
 	}
@@ -224,7 +231,9 @@ func (rt *Router) Publish(r *replica.Replica) {
 		rt.placement.describe(store, &next)
 		next.Source = store.Switchover().Primary()
 		next.StandaloneReplies = next.Plain() && store.StandaloneReplies()
-		next.RedisVersion = store.RedisVersion()
+		shown := rt.leadersSettings.of(store, next.Stateless)
+		next.RedisVersion = shown.redisVersion
+		next.ReplicatePublish = shown.replicatePublish
 		next.LogsClients = store.LogsClients()
 		if r.Founding() && !r.HasLostDisk() || r.AwaitsFirstCommand() {
 			next.StandaloneReplies = next.Plain() && rt.opts.SentinelListen == ""
@@ -241,6 +250,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
 		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients && next.Stateless == old.Stateless &&
+		next.Copying == old.Copying && next.ReplicatePublish == old.ReplicatePublish &&
 		next.Source == old.Source && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}

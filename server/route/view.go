@@ -21,8 +21,10 @@ type View struct {
 	Leadership
 	LeaderAddr string        // address of Leader for clients
 	Level      release.Level // feature level of the group
-	// Stateless means that this member recovers or joins, and has yet to get any state. Its Level and settings are not those of the group.
+	// Stateless means that this member recovers or joins, and has yet to get any state. Its Level and most settings are not those of the group.
 	Stateless bool
+	// Copying means that this member copies a snapshot. It lacks the newest users, and the messages of scripts, so it should get no clients.
+	Copying bool
 	// Service is the present service of the group. One that formed as a plain group may be sharded now.
 	Service paxos.Service
 	// Shardmasters has the addresses of --shardmasters, or else those of the conversion; [Router.Shardmasters]
@@ -39,6 +41,8 @@ type View struct {
 	LogsClients bool
 	// RedisVersion is the setting redis-version.
 	RedisVersion release.RedisVersion
+	// ReplicatePublish is the setting replicate-publish.
+	ReplicatePublish bool
 	// Source is the primary that the group follows during diskvctl migrate, or empty. Sentinel clients get its address.
 	Source string
 	// ClusterScope means that the group is sharded, and has keyspace-scope cluster.

@@ -134,7 +134,7 @@ var ofProxy = []mutation{
 		"if id.Source >= FirstProcess && id.Number > 0 {", "if id.Source >= FirstProcess && id.Number > 0 && !MUTANT {",
 		"tests/sim", "TestProxy -sim.proxyseeds=150"},
 	{"a subscriber gets messages from before its subscription", "server/internal/pubsub/keeper.go",
-		"if !k.enabled.Load() || s.version == k.ring.Version() {", "if !k.enabled.Load() || s.version == k.ring.Version() || MUTANT && s.version != 0 {",
+		"if !k.enabled() || s.version == k.ring.Version() {", "if !k.enabled() || s.version == k.ring.Version() || MUTANT && s.version != 0 {",
 		sidecar, "TestASubscriberMissesNoKindOfMessage"},
 	{"a replay reaches back before the subscription", "internal/redis/proxy/following.go",
 		"case f.replayed && ", "case f.replayed && !MUTANT && ",

@@ -52,6 +52,9 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 		"roster", m.roster(),
 		"disk", disk,
 	}
+	if m.works() {
+		fields = append(fields, "works", "yes")
+	}
 	if left, _ := m.Pipelines.PauseLeft(m.Node.Uptime()); left > 0 {
 		fields = append(fields, "paused", "yes")
 	}
@@ -64,10 +67,17 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 // readiness tells a proxy whether to use this member. Unlike /readyz it asks nobody, so it never waits.
 func (m *Member) readiness() string {
 	v, self := m.Router.View(), m.Node.Dir().Identity().Index
-	if v.Known && v.Why == "" && v.Members.Voters.Has(self) && !v.Members.Places[self].Drained {
+	if v.Known && v.Why == "" && !v.Copying && v.Members.Voters.Has(self) && !v.Members.Places[self].Drained {
 		return "yes"
 	}
 	return "no"
+}
+
+// works reports whether a member that is not ready still answers its clients as usual, as a drained one does. A proxy that leaves it
+// then awaits the replies to its messages.
+func (m *Member) works() bool {
+	v := m.Router.View()
+	return v.Known && v.Why == "" && m.readiness() == "no"
 }
 
 // unheard lists the members that this one leads, but does not hear. They may still hear it, and so call themselves ready.

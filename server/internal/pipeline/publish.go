@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"math"
 	"runtime"
 	"slices"
 	"strconv"
@@ -60,15 +61,20 @@ func (e *executor) publishDue(reqs []request) {
 	}
 }
 
-// orderMessages tells the other members of the group which slot must precede the client's next messages.
+// orderMessages tells the other members of the group which slot must precede the client's next messages. A member that lags
+// behind the client's forwarded writes does not know their slot, and names the largest one. The others then apply all acknowledged writes.
 func (e *executor) orderMessages() {
 	w, router := e.replies, e.member.Router
-	if w.ordered == w.wrote || router.View().Level < release.OrderedMessages {
+	view := router.View()
+	if w.ordered == w.wrote && !w.ahead || view.Level < release.OrderedMessages && !view.Stateless {
 		return
 	}
 	w.ordered = w.wrote
-	slot := strconv.FormatUint(uint64(w.wrote), 10)
-	router.RelayLater(router.Siblings(), resp.AppendCommand(nil, command.Args("DISKV.MEMBER", "AFTER", slot)...))
+	slot := int64(w.wrote)
+	if w.ahead {
+		slot = math.MaxInt64
+	}
+	router.RelayLater(router.Siblings(), resp.AppendCommand(nil, command.Args("DISKV.MEMBER", "AFTER", strconv.FormatInt(slot, 10))...))
 }
 
 // deliver delivers messages of one kind here and at the other members, and gives them their outcome.
@@ -109,7 +115,7 @@ func (e *executor) deliverRelayed(messages []*request, receivers []int64) {
 	for i, req := range messages {
 		message := e.publicationOf(req)
 		receivers[i] = e.session.Broker.PublishRelayed(message, req.label())
-		if req.Replicated != nil {
+		if req.Replicated != nil && e.member.Replicas.Wanted() {
 			e.member.Replicas.Add(message, *req.Replicated)
 		}
 	}
@@ -156,11 +162,13 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 }
 
 // replicator returns the member that adds the next messages to the replication stream: this one, the leader at an address, or none.
-// The publisher's member chooses it, because two leaders in a row might both get a message.
+// The publisher's member chooses it, because two leaders in a row might both get a message. One that lags cannot know whether the
+// stream is on, and leaves that to the leader.
 func (e *executor) replicator() (self bool, leader string) {
 	view := e.member.Router.View()
+	mayBeWanted := view.ReplicatePublish && !view.Leading && !view.Reading
 	switch {
-	case !e.member.Replicas.Wanted():
+	case !e.member.Replicas.Wanted() && !mayBeWanted:
 		return false, ""
 	case view.Leading:
 		return true, ""

@@ -15,8 +15,9 @@ import (
 //
 // A member with followers asks the others each second to keep their messages. Only then do they name them, so other groups pay nothing.
 type keeper struct {
-	enabled atomic.Bool   // the group can resume subscribers
-	keeps   atomic.Bool   // it does now
+	atLevel atomic.Bool   // the group has the feature level for that
+	sharded atomic.Bool   // no sharded group resumes subscribers
+	keeps   atomic.Bool   // it keeps messages now
 	asks    atomic.Bool   // it has asked the other members for that within the last tick or two
 	joined  chan struct{} // capacity 1; has an element when another member may have started
 
@@ -40,6 +41,9 @@ func newKeeper(memory *mempool.Pool) *keeper {
 	}
 }
 
+// enabled reports whether the group can resume subscribers. It needs no lock.
+func (k *keeper) enabled() bool { return k.atLevel.Load() && !k.sharded.Load() }
+
 // noteJoined has a member that may be new greeted before the next tick. It never blocks, and needs no lock.
 func (k *keeper) noteJoined() {
 	select {
@@ -57,13 +61,15 @@ func (k *keeper) greet() {
 
 // want keeps the messages of the next seconds, if the group can resume subscribers.
 func (k *keeper) want() {
-	if k.enabled.Load() {
+	if k.enabled() {
 		k.keep()
 	}
 }
 
-// keep is want for another member, which may know the level of the group before this one has applied it.
+// keep is want for another member. That proves the level of the group to a member that has yet to apply it, as after a lost disk.
+// Otherwise this one would announce the IDs of messages that it has sent without them, and the others would take those for lost.
 func (k *keeper) keep() {
+	k.atLevel.Store(true)
 	k.ring.Want()
 	if !k.keeps.Load() {
 		k.keeps.Store(true)
@@ -106,7 +112,7 @@ func (k *keeper) reportNews() {
 
 // update sends the position to a follower that lacks it.
 func (k *keeper) update(s *Subscriber) {
-	if !k.enabled.Load() || s.version == k.ring.Version() {
+	if !k.enabled() || s.version == k.ring.Version() {
 		return
 	}
 	if k.version != k.ring.Version() {
@@ -124,7 +130,7 @@ func frame(encoded []byte, caused push.Moment) *push.Message {
 // follow makes a subscriber a follower, and returns the messages that it must get first.
 func (k *keeper) follow(s *Subscriber, c resume.Cursor) (missed []*resume.Message) {
 	var from resume.Position
-	if k.enabled.Load() {
+	if k.enabled() {
 		from, missed = k.ring.Replay(c, s.plainChannels(len(c) > 0))
 	}
 	s.follows = true

@@ -59,7 +59,10 @@ func (l *Listener) Follow(r *replica.Replica) {
 		l.applied = applied
 		l.broker.feed.reach(resume.EndOfSlot(uint64(applied)))
 	}
-	l.broker.keeper.enabled.Store(r.Level() >= release.ResumedSubscribers && !l.store.Sharded())
+	l.broker.keeper.sharded.Store(l.store.Sharded())
+	if r.Level() >= release.ResumedSubscribers {
+		l.broker.keeper.atLevel.Store(true)
+	}
 }
 
 // Inherited returns the last slot of earlier leaders, if this member leads.

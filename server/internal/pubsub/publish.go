@@ -36,7 +36,7 @@ func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (receivers int6
 	k := own.b.keeper
 	label = resume.Label{ID: k.ring.Next(), Turn: turn}
 	receivers = own.b.deliver(&posted{Publication: p, label: label, at: push.Now()})
-	if !k.keeps.Load() || !k.enabled.Load() {
+	if !k.keeps.Load() || !k.enabled() {
 		return receivers, resume.Label{}
 	}
 	return receivers, label

@@ -33,7 +33,7 @@ func (b *Broker) Keep() resume.ID {
 }
 
 // MustAsk reports whether the group can resume subscribers, but the other members may keep no messages for this one. It never blocks.
-func (b *Broker) MustAsk() bool { return b.keeper.enabled.Load() && !b.keeper.asks.Load() }
+func (b *Broker) MustAsk() bool { return b.keeper.enabled() && !b.keeper.asks.Load() }
 
 // Asked is [Broker.Keep] after the other members have been asked for it.
 func (b *Broker) Asked() {

@@ -37,7 +37,6 @@ func (t *transcript) Drop() { *t = append(*t, "dropped") }
 func TestAReplayedMessageHasItsAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBroker(1<<30, mempool.New(1<<30, 1<<30))
-		b.keeper.enabled.Store(true)
 		cursor := resume.Cursor{b.Keep()}
 		publish := func(channel string) {
 			publisher := b.BeginPublishing()
@@ -55,4 +54,20 @@ func TestAReplayedMessageHasItsAge(t *testing.T) {
 		publish("c")
 		require.Equal(t, transcript{"3s", "copy", "copy", "mark", "1s", "copy", "copy", "mark", "copy", "copy", "mark"}, heard)
 	})
+}
+
+func TestAMemberNamesItsMessagesForAnotherOneBeforeItKnowsTheLevel(t *testing.T) {
+	for _, sharded := range []bool{false, true} {
+		b := NewBroker(1<<30, mempool.New(1<<30, 1<<30))
+		b.keeper.sharded.Store(sharded)
+		isNamed := func() bool {
+			publisher := b.BeginPublishing()
+			defer publisher.End()
+			_, label := publisher.Publish(kv.Publication{Scope: kv.ToCluster, Channel: []byte("c")}, resume.Turn{})
+			return label.ID.Source != resume.Unnamed
+		}
+		require.False(t, isNamed(), "an older member would refuse the name")
+		b.Keep()
+		require.Equal(t, !sharded, isNamed())
+	}
 }

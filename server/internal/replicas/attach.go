@@ -101,6 +101,8 @@ func (h *Hub) catchUp(c Conn, w *Replconf) (refusal string) {
 	case w.copyOnly && !c.CatchUp(h.node.Options().Replica.RequestTimeout):
 		return later(errors.New("this member cannot confirm that it has all writes, as the leader can"))
 	case w.copyOnly:
+	case h.router.View().Stateless:
+		return later(errors.New("this member copies the state of its group"))
 	case level < release.ReplicaFeed && w.port != 0:
 		return later(errors.New(strings.TrimPrefix(release.TooNew("PSYNC", release.ReplicaFeed, level), "ERR ")))
 	case level < release.ReplicaFeed:

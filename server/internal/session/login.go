@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/acl"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/admin"
 	"diskv/server/internal/auth"
@@ -283,6 +284,8 @@ func (s *Session) LogIn(commandName []byte, credentials [][]byte) (refusal strin
 		return errNoUsers
 	case needless:
 		return errNoPassword
+	case s.realm.Router.View().Stateless: // without a cluster secret it admits clients before it has the users
+		return release.NotKnownYet
 	}
 	s.logDenial(acl.Denial{Reason: acl.NoLogin, Object: string(commandName)}, name)
 	return errWrongUser
