@@ -31,7 +31,7 @@ func (m *Members) isForeign(who *member) bool {
 }
 
 // adopt takes the first cluster, or one that has replaced it. Of several, it takes the one with the most given addresses.
-// Only such an address is trusted with passwords.
+// Only such an address is trusted with passwords. A member that works without being ready can at least name the others.
 func (m *Members) adopt() {
 	var best *member
 	most := 0
@@ -39,10 +39,11 @@ func (m *Members) adopt() {
 		if !who.probed && m.now < firstChoice {
 			return
 		}
-		if !who.given || !m.answers(who) || !who.ready || m.cluster != "" && !m.isReplacedBy(who.cluster) {
+		if !who.given || !m.answers(who) || !who.ready && !who.works || m.cluster != "" && !m.isReplacedBy(who.cluster) {
 			continue
 		}
-		if n := m.countGiven(func(other *member) bool { return m.answers(other) && other.cluster == who.cluster }); n > most {
+		n := m.countGiven(func(other *member) bool { return m.answers(other) && other.cluster == who.cluster })
+		if n > most || n == most && who.ready && !best.ready {
 			best, most = who, n
 		}
 	}

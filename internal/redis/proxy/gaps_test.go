@@ -203,3 +203,20 @@ func TestAMoveAwayFromALowDiskWaitsForAMessage(t *testing.T) {
 	_, address := c.Link()
 	require.Equal(t, s.Members().Current(), address)
 }
+
+func TestAMoveWaitsForAMessageOnlyAtAMemberThatWorks(t *testing.T) {
+	for state, reply := range map[string]string{"drained": ":1", "no": ":0"} {
+		s := newScript(t)
+		c := talk{s.Open(), s}
+		c.say("PUBLISH news m")
+		c.greet()
+		s.states["a"] = state
+		for s.Members().Current() == "a" {
+			s.pass(proxy.ProbeInterval)
+		}
+		if state == "drained" {
+			c.answer("PUBLISH news m", ":1")
+		}
+		c.hears(reply)
+	}
+}

@@ -82,7 +82,7 @@ type Question struct {
 // TakeQuestion returns a question if the members have changed, or a login needs a proof. [Members.Learn] takes its answer.
 func (p *Proxy) TakeQuestion() (q Question, due bool) {
 	m := &p.members
-	if !m.Ready() {
+	if !m.Ready() && !m.works() {
 		return q, false
 	}
 	who := m.accepting()

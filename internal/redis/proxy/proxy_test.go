@@ -71,9 +71,13 @@ func (s *script) pass(d time.Duration) {
 			switch state := s.states[address]; state {
 			case "dead":
 				s.Members().Failed(address, "connection refused")
-			case "yes", "no":
-				v, err := resp.NewReplyReader(bytes.NewReader(identity(state)), resp.ReplyOptions{Buffer: 128}).ReadReply()
+			case "yes", "no", "drained":
+				ready := strings.Replace(state, "drained", "no", 1)
+				v, err := resp.NewReplyReader(bytes.NewReader(identity(ready)), resp.ReplyOptions{Buffer: 128}).ReadReply()
 				require.NoError(s.tb, err)
+				if state == "drained" {
+					v.Elems = append(v.Elems, resp.Value{Str: []byte("works")}, resp.Value{Str: []byte("yes")})
+				}
 				v.Elems = append(v.Elems, resp.Value{Str: []byte("disk")}, resp.Value{Str: []byte(s.disks[address])})
 				for _, word := range []string{"member", address, "unheard", s.unheard[address]} {
 					v.Elems = append(v.Elems, resp.Value{Str: []byte(word)})
@@ -592,4 +596,21 @@ func TestADismissalIsAskedForAgain(t *testing.T) {
 	c.cut() // the answer to the first question is lost
 	c.answer("DISKV.RELAY p-1", "-"+relay.CodeDismissed+" on purpose")
 	require.True(t, c.Finished())
+}
+
+func TestAProxyStartsWithAMemberThatWorksUnlessOneIsReady(t *testing.T) {
+	start := func(a, b string) *script {
+		s := &script{tb: t, states: map[string]string{"a": a, "b": b}}
+		s.Proxy = proxy.New(proxy.Options{Members: []string{"a", "b"}, Catalog: catalog{}, Name: "p"})
+		s.pass(proxy.ProbeInterval)
+		return s
+	}
+	require.Empty(t, start("no", "dead").Members().Current())
+	require.Equal(t, "b", start("drained", "yes").Members().Current())
+
+	s := start("drained", "dead")
+	require.Equal(t, "a", s.Members().Current())
+	q, due := s.TakeQuestion()
+	require.True(t, due, "it asks for the other members")
+	require.Equal(t, "a", q.Address)
 }
