@@ -71,6 +71,9 @@ func (w *group) startProxy() {
 	returnAfter := s.dice.between(proxy.ProbeInterval, 5*time.Second)
 	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience, ReturnAfter: returnAfter})
 	s.impatience = newImpatience(s.dice)
+	if d := w.newDice(902); d.chance(0.3) {
+		s.impatience.timeout = d.between(relay.GivesUpAfter/16, relay.GivesUpAfter/2)
+	}
 	if d := w.newDice(901); d.chance(0.4) {
 		s.sixthUntil = w.now + d.between(0, 20*w.load.timeout)
 	}

@@ -14,17 +14,22 @@ import (
 //
 //   - A write that it has given up never follows a later one, unless it had no number, as below level 0.6.
 //   - A write that it has given up in a failure before the proxy has sent it never runs.
+//
+// A hasty one closes too soon to count as having given up. A write that it has left in a failure never follows a later, acknowledged one.
 
 const impatientList = "p-order"
 
 // impatience is the knowledge of that application.
 type impatience struct {
-	timeout     time.Duration
-	next        int
-	sent        map[int]bool // the numbers that the proxy has passed to a link
-	unprotected []int        // those that it has passed on without a session
-	dropped     []int        // those that must never run
+	timeout   time.Duration
+	next      int
+	sent      map[int]bool // the numbers that the proxy has passed to a link
+	answered  map[int]bool // those that the application has got a reply to, and whether that is a success
+	unordered []int        // those without a session, and those of a hasty client that has left before the proxy knew of a failure
+	dropped   []int        // those that must never run
 }
+
+func (m *impatience) isHasty() bool { return m.timeout < relay.GivesUpAfter }
 
 // runImpatient writes until its first timeout.
 func (s *sidecar) runImpatient() {
@@ -32,10 +37,10 @@ func (s *sidecar) runImpatient() {
 	var next func()
 	next = func() {
 		m.next++
-		number, answered := m.next, false
-		a.send(a.add(nil, "RPUSH "+impatientList+" "+strconv.Itoa(number), func(resp.Value) { answered = true }), next)
+		number := m.next
+		a.send(a.add(nil, "RPUSH "+impatientList+" "+strconv.Itoa(number), func(reply resp.Value) { m.answered[number] = reply.Err() == nil }), next)
 		s.w.after(m.timeout, func() {
-			if !answered && !a.left {
+			if _, answered := m.answered[number]; !answered && !a.left {
 				a.giveUp(number)
 			} else if a.failed && !s.w.calm && number == m.next {
 				s.runImpatient()
@@ -50,7 +55,12 @@ func (a *application) giveUp(number int) {
 	s, m := a.s, a.s.impatience
 	s.w.mark("proxy: client gives up")
 	a.leave()
-	if !m.sent[number] && !s.core.Members().Ready() {
+	switch failing := !s.core.Members().Ready(); {
+	case m.isHasty() && failing:
+		s.w.mark("proxy: hasty client leaves in a failure")
+	case m.isHasty():
+		m.unordered = append(m.unordered, number)
+	case failing && !m.sent[number]:
 		s.w.mark("proxy: client gives up an unsent write")
 		m.dropped = append(m.dropped, number)
 	}
@@ -60,7 +70,7 @@ func (a *application) giveUp(number int) {
 }
 
 func newImpatience(d dice) *impatience {
-	return &impatience{timeout: d.between(relay.GivesUpAfter, 2*relay.GivesUpAfter), sent: map[int]bool{}}
+	return &impatience{timeout: d.between(relay.GivesUpAfter, 2*relay.GivesUpAfter), sent: map[int]bool{}, answered: map[int]bool{}}
 }
 
 // noteSent notes a command that the proxy has passed to a link.
@@ -72,24 +82,30 @@ func (m *impatience) noteSent(args [][]byte) {
 	number := must(strconv.Atoi(string(args[2])))
 	m.sent[number] = true
 	if prefix.Seq == 0 {
-		m.unprotected = append(m.unprotected, number)
+		m.unordered = append(m.unordered, number)
 	}
 }
 
 // checkOrder checks the list at the end. A session that the group has forgotten cannot be revoked.
 func (s *sidecar) checkOrder(list resp.Value) {
-	last := 0
+	last, seen := 0, map[int]bool{}
 	for _, element := range list.Elems {
 		number := must(strconv.Atoi(string(element.Str)))
 		if slices.Contains(s.impatience.dropped, number) {
 			s.w.fail("write %d has run, although its client had given it up", number)
 		}
-		if slices.Contains(s.impatience.unprotected, number) {
+		if seen[number] {
+			s.w.fail("write %d of the impatient client has run twice", number)
+		}
+		seen[number] = true
+		if slices.Contains(s.impatience.unordered, number) {
 			continue
 		}
 		if number <= last && s.excuses == 0 {
 			s.w.fail("write %d of the impatient client follows write %d", number, last)
 		}
-		last = number
+		if !s.impatience.isHasty() || s.impatience.answered[number] {
+			last = number
+		}
 	}
 }

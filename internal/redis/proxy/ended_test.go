@@ -49,6 +49,103 @@ func TestTheWriteOfAClientThatClosesAtOnceRunsBeforeNewerOnes(t *testing.T) {
 	later.answer("DISKV.OP.FRESH .* INCR new")
 }
 
+// leaves returns a connection whose client has closed it directly behind a write.
+func (s *script) leaves(write string) talk {
+	c := talk{s.Open(), s}
+	c.say(write)
+	c.Gone()
+	return c
+}
+
+// inOutage returns a working connection of a proxy whose members have just stopped being ready.
+func inOutage(t *testing.T) talk {
+	t.Helper()
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	c.s.setAll("no")
+	return c
+}
+
+// takes answers the write that is under way.
+func (c talk) takes() { c.answer("", ":1") }
+
+func TestConnectionsThatHaveEndedTogetherRunTogether(t *testing.T) {
+	patient := inOutage(t)
+	s := patient.s
+	crowd := []talk{s.leaves("INCR crowd"), s.leaves("INCR crowd"), s.leaves("INCR crowd")}
+	s.pass(time.Second)
+	late := s.leaves("INCR late")
+	s.setAll("yes")
+	patient.say("INCR new")
+	late.greet()
+	for _, c := range crowd {
+		c.greet()
+		c.answer("DISKV.OP.FRESH .* INCR crowd")
+	}
+	for _, c := range crowd {
+		late.answer("")
+		c.takes()
+	}
+	late.answer("DISKV.OP.FRESH .* INCR late")
+	patient.answer("")
+	late.takes()
+	patient.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestAWriteWaitsOnlyForOlderWritesOfEndedConnections(t *testing.T) {
+	shared := inOutage(t)
+	s := shared.s
+	older := s.leaves("INCR older")
+	s.pass(time.Second)
+	shared.say("INCR between")
+	s.pass(time.Second)
+	newer := s.leaves("INCR newer")
+	shared.say("INCR last")
+	s.setAll("yes")
+	shared.answer("")
+	older.greet()
+	older.answer("DISKV.OP.FRESH .* INCR older", ":1")
+	shared.answer(`DISKV.OP.FRESH \S+ \d+ INCR between`, ":1")
+	shared.answer("")
+	newer.greet()
+	newer.answer("DISKV.OP.FRESH .* INCR newer", ":1")
+	shared.answer("DISKV.OP.FRESH .* INCR last")
+}
+
+func TestTheLineOfEndedConnectionsShrinksAtASlowGroup(t *testing.T) {
+	s := inOutage(t).s
+	first := s.leaves("INCR first")
+	s.pass(time.Second)
+	second := s.leaves("INCR second")
+	s.setAll("yes")
+	second.greet()
+	first.greet()
+	first.answer("DISKV.OP.FRESH .* INCR first")
+	s.pass(time.Second - proxy.ProbeInterval)
+	second.answer("")
+	s.pass(proxy.ProbeInterval)
+	second.answer("DISKV.OP.FRESH .* INCR second")
+}
+
+func TestAWriteThatTimesOutBehindAnEndedConnectionPrecedesItsRetry(t *testing.T) {
+	retry := inOutage(t)
+	s := retry.s
+	first := s.leaves("INCR first")
+	s.setAll("yes")
+	hasty := talk{s.Open(), s}
+	hasty.say("INCR old")
+	hasty.greet()
+	s.pass(2 * proxy.ProbeInterval)
+	hasty.Gone()
+	retry.say("INCR new")
+	first.greet()
+	first.answer("DISKV.OP.FRESH .* INCR first", ":1")
+	hasty.answer("DISKV.OP.FRESH .* INCR old")
+	retry.answer("")
+	hasty.takes()
+	retry.answer("DISKV.OP.FRESH .* INCR new")
+}
+
 func TestAPatientClientOfAHealthyMemberMayCloseItsSendingSide(t *testing.T) {
 	c := seeded(t, "INCR k")
 	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
