@@ -53,7 +53,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A member of group {{ $labels.group }} of {{ $labels.job }} is more than 10 seconds behind."
+          summary: "A member of group {{ $labels.group }} of {{ $labels.job }} copies a snapshot, or is more than 10 seconds behind."
           description: Run diskvctl status, which names it. Check its free disk space, its CPU and its network.
 
       - alert: DiskvStateDiffers
