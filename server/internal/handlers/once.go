@@ -77,7 +77,7 @@ func checkRelaysAt(c *Client, index string, check [][]byte, tokens int) {
 			return
 		}
 	}
-	if c.member.readiness() != "yes" {
+	if ready, _ := c.member.readiness(); !ready {
 		c.fail("CLUSTERDOWN this member cannot ask the member of these relays")
 		return
 	}

@@ -39,6 +39,11 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 	if _, low := m.Node.LowDisk(); low {
 		disk = "low"
 	}
+	ready, works := m.readiness()
+	readyField := "no"
+	if ready {
+		readyField = "yes"
+	}
 	fields := []string{
 		"cluster_id", id.Cluster.String(),
 		"shardmasters_id", m.Router.Masters().String(),
@@ -48,11 +53,11 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 		"members", strconv.Itoa(m.Router.View().Members.Voters.Size()),
 		"feature_level", m.Router.View().Level.String(),
 		"supported_level", release.Current.String(),
-		"ready", m.readiness(),
+		"ready", readyField,
 		"roster", m.roster(),
 		"disk", disk,
 	}
-	if m.works() {
+	if works && !ready {
 		fields = append(fields, "works", "yes")
 	}
 	if left, _ := m.Pipelines.PauseLeft(m.Node.Uptime()); left > 0 {
@@ -65,19 +70,12 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 }
 
 // readiness tells a proxy whether to use this member. Unlike /readyz it asks nobody, so it never waits.
-func (m *Member) readiness() string {
+// A member that is not ready may still work, as a drained one does. A proxy that leaves it then awaits the replies to its messages.
+func (m *Member) readiness() (ready, works bool) {
 	v, self := m.Router.View(), m.Node.Dir().Identity().Index
-	if v.Known && v.Why == "" && !v.Copying && v.Members.Voters.Has(self) && !v.Members.Places[self].Drained {
-		return "yes"
-	}
-	return "no"
-}
-
-// works reports whether a member that is not ready still answers its clients as usual, as a drained one does. A proxy that leaves it
-// then awaits the replies to its messages.
-func (m *Member) works() bool {
-	v := m.Router.View()
-	return v.Known && v.Why == "" && m.readiness() == "no"
+	works = v.Known && v.Why == ""
+	ready = works && !v.Copying && v.Members.Voters.Has(self) && !v.Members.Places[self].Drained
+	return ready, works
 }
 
 // unheard lists the members that this one leads, but does not hear. They may still hear it, and so call themselves ready.
