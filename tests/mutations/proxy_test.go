@@ -122,7 +122,7 @@ var ofProxy = []mutation{
 		"c.followsEnded(cmd.arrived)", "c.followsEnded(cmd.arrived) && !MUTANT",
 		"internal/redis/proxy", "TestTheWriteOfAClientThatClosesAtOnceRunsBeforeNewerOnes"},
 	{"ended connections take turns one by one", "internal/redis/proxy/ended.go",
-		"return c.ending.since >= oldest.companyUntil()", "return c.ending.since >= oldest.companyUntil() || MUTANT",
+		"c.ending.since >= oldest.companyUntil()", "c.ending.since >= oldest.companyUntil() || MUTANT",
 		"internal/redis/proxy", "TestConnectionsThatHaveEndedTogetherRunTogether"},
 	{"a subscriber gets a message twice", "internal/redis/proxy/following.go",
 		"if fresh && inOrder {", "if (fresh || MUTANT) && inOrder {",

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
 )
 
 func (s *script) setAll(state string) {
@@ -115,13 +116,13 @@ func TestAWriteWaitsOnlyForOlderWritesOfEndedConnections(t *testing.T) {
 func TestTheLineOfEndedConnectionsShrinksAtASlowGroup(t *testing.T) {
 	s := inOutage(t).s
 	first := s.leaves("INCR first")
-	s.pass(time.Second)
+	s.pass(relay.GivesUpAfter + time.Second)
 	second := s.leaves("INCR second")
 	s.setAll("yes")
 	second.greet()
 	first.greet()
 	first.answer("DISKV.OP.FRESH .* INCR first")
-	s.pass(time.Second - proxy.ProbeInterval)
+	s.pass(time.Second)
 	second.answer("")
 	s.pass(proxy.ProbeInterval)
 	second.answer("DISKV.OP.FRESH .* INCR second")
@@ -144,6 +145,76 @@ func TestAWriteThatTimesOutBehindAnEndedConnectionPrecedesItsRetry(t *testing.T)
 	retry.answer("")
 	hasty.takes()
 	retry.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestOnlyTheOldestEndedConnectionTriesInAnOutage(t *testing.T) {
+	s := inOutage(t).s
+	oldest := s.leaves("INCR oldest")
+	s.pass(proxy.ProbeInterval)
+	linked, unlinked := s.leaves("INCR linked"), s.leaves("INCR unlinked")
+	oldest.greet()
+	oldest.answer("DISKV.OP.FRESH .* INCR oldest")
+	linked.greet()
+	linked.answer("")
+	unlinked.answer("DISKV.RELAY .*")
+	unlinked.cut()
+	s.pass(time.Second)
+	unlinked.answer("")
+
+	s.setAll("yes")
+	s.pass(proxy.ProbeInterval)
+	linked.answer("DISKV.OP.FRESH .* INCR linked")
+	unlinked.greet()
+	unlinked.answer("DISKV.OP.FRESH .* INCR unlinked")
+}
+
+func TestNoWriteWaitsForAReadThatHasTimedOut(t *testing.T) {
+	writer := seeded(t, "INCR k")
+	writer.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	reader := talk{writer.s.Open(), writer.s}
+	reader.say("DBSIZE")
+	reader.greet()
+	reader.answer("DBSIZE")
+	writer.s.pass(time.Second)
+	reader.InputEnded()
+	writer.say("INCR k")
+	writer.answer("DISKV.OP.FRESH .* INCR k")
+}
+
+func TestASharedConnectionGivesUpAlthoughItSendsUntilItCloses(t *testing.T) {
+	for name, client := range map[string]struct {
+		hadReply bool
+		end      func(*proxy.Conn)
+		givesUp  bool
+	}{
+		"a library":                      {true, (*proxy.Conn).InputEnded, true},
+		"a logger that reads no replies": {true, (*proxy.Conn).Gone, false},
+		"a script that has just begun":   {false, (*proxy.Conn).InputEnded, false},
+	} {
+		c := inOutage(t)
+		s := c.s
+		if !client.hadReply {
+			c = talk{s.Open(), s}
+		}
+		for range 5 {
+			c.say("INCR k")
+			s.pass(proxy.ProbeInterval)
+		}
+		client.end(c.Conn)
+		require.Equal(t, client.givesUp, s.Status().Settling == 1, name)
+	}
+}
+
+func TestAPipelineThatGetsItsRepliesIsNotGivenUp(t *testing.T) {
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k")
+	c.say("INCR k")
+	c.s.pass(2 * time.Second)
+	c.answer("", ":1")
+	c.say("INCR k")
+	c.InputEnded()
+	c.s.setAll("no")
+	c.hears(":1")
 }
 
 func TestAPatientClientOfAHealthyMemberMayCloseItsSendingSide(t *testing.T) {
