@@ -189,7 +189,7 @@ func TestASharedConnectionGivesUpAlthoughItSendsUntilItCloses(t *testing.T) {
 	}{
 		"a library":                      {true, (*proxy.Conn).InputEnded, true},
 		"a logger that reads no replies": {true, (*proxy.Conn).Gone, false},
-		"a script that has just begun":   {false, (*proxy.Conn).InputEnded, false},
+		"a library without a handshake":  {false, (*proxy.Conn).InputEnded, true},
 	} {
 		c := inOutage(t)
 		s := c.s
@@ -201,7 +201,7 @@ func TestASharedConnectionGivesUpAlthoughItSendsUntilItCloses(t *testing.T) {
 			s.pass(proxy.ProbeInterval)
 		}
 		client.end(c.Conn)
-		require.Equal(t, client.givesUp, s.Status().Settling == 1, name)
+		require.Equal(t, client.givesUp, s.Status().Refused+s.Status().Unknown == 5, name)
 	}
 }
 
