@@ -168,17 +168,27 @@ func TestOnlyTheOldestEndedConnectionTriesInAnOutage(t *testing.T) {
 	unlinked.answer("DISKV.OP.FRESH .* INCR unlinked")
 }
 
-func TestNoWriteWaitsForAReadThatHasTimedOut(t *testing.T) {
-	writer := seeded(t, "INCR k")
-	writer.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
-	reader := talk{writer.s.Open(), writer.s}
-	reader.say("DBSIZE")
-	reader.greet()
-	reader.answer("DBSIZE")
-	writer.s.pass(time.Second)
-	reader.InputEnded()
-	writer.say("INCR k")
-	writer.answer("DISKV.OP.FRESH .* INCR k")
+func TestAtAWorkingMemberOnlyASingleWriteThatHasTimedOutHoldsUpOthers(t *testing.T) {
+	for pipeline, next := range map[string]string{
+		"INCR old":           "",
+		"DBSIZE":             "DISKV.OP.FRESH .* INCR new",
+		"DBSIZE; INCR old":   "DISKV.OP.FRESH .* INCR new",
+		"INCR old; DBSIZE":   "DISKV.OP.FRESH .* INCR new",
+		"EVAL a 0; EVAL b 0": "DISKV.OP.FRESH .* INCR new",
+	} {
+		t.Run(pipeline, func(t *testing.T) {
+			writer := seeded(t, "INCR k")
+			writer.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+			slow := talk{writer.s.Open(), writer.s}
+			slow.say(strings.Split(pipeline, "; ")...)
+			slow.greet()
+			slow.answer(".+")
+			writer.s.pass(time.Second)
+			slow.InputEnded()
+			writer.say("INCR new")
+			writer.answer(next)
+		})
+	}
 }
 
 func TestASharedConnectionGivesUpAlthoughItSendsUntilItCloses(t *testing.T) {
