@@ -191,6 +191,32 @@ func TestAtAWorkingMemberOnlyASingleWriteThatHasTimedOutHoldsUpOthers(t *testing
 	}
 }
 
+// waitsAndEnds returns a connection that has sent a write, and has closed its sending side after a second.
+func (s *script) waitsAndEnds(write string) talk {
+	c := talk{s.Open(), s}
+	c.say(write)
+	c.greet()
+	s.pass(time.Second)
+	c.InputEnded()
+	return c
+}
+
+func TestAClientGivesUpBehindAnEndedConnectionOnlyAfterAFailure(t *testing.T) {
+	s := inOutage(t).s
+	first := s.leaves("INCR first")
+	s.setAll("yes")
+	first.greet()
+	first.answer("DISKV.OP.FRESH .* INCR first")
+	s.waitsAndEnds("INCR dropped").hears("-CLUSTERDOWN the command was not executed.*")
+	first.takes()
+
+	slow := s.waitsAndEnds("EVAL long 0")
+	slow.answer("DISKV.OP.FRESH .* EVAL long 0")
+	patient := s.waitsAndEnds("INCR kept")
+	patient.answer("DISKV.OP.FRESH .* INCR kept", ":1")
+	patient.hears(":1")
+}
+
 func TestASharedConnectionGivesUpAlthoughItSendsUntilItCloses(t *testing.T) {
 	for name, client := range map[string]struct {
 		hadReply bool

@@ -209,7 +209,7 @@ func (c *Conn) giveUp(code, cause string) {
 	}
 	c.close()
 	if doubtful > 0 && len(c.queue) > 0 { // the application goes on, with another connection
-		c.precedeOthers()
+		c.precedeInFailure()
 	}
 }
 
