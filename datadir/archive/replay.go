@@ -369,7 +369,7 @@ func (s *State) Install(ctx context.Context, dir *datadir.Dir, index int, label 
 		keys.ForgetSource()
 	}
 	if location := s.options().ForgetArchive(); location != "" {
-		s.Notes = append(s.Notes, "the restored group has no archive until a member starts with --archive; the old group had "+groupopt.Show(location))
+		s.Notes = append(s.Notes, "the restored group has no archive until you run diskvctl option set archive, or a member starts with --archive; the old group had "+groupopt.Show(location))
 	}
 	s.noteFormerKeys()
 	genesis := datadir.DeriveGenesis(s.Identity(s.Members), &replica.SnapshotTask{Header: s.Header, Image: s.Machine.Image()}, label)
