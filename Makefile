@@ -20,7 +20,7 @@ CUTS    ?= 16
 FILE_SYSTEMS ?= ext4,xfs,btrfs
 OUT     ?= $(CURDIR)/docs
 
-GOLANGCI_VERSION := 2.12.2
+GOLANGCI_VERSION := 2.16.0
 GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
@@ -240,7 +240,7 @@ nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n
 endurance: build ## age a group under a mixed load and faults for DURATION (2m), and fail on a trend; the chart is bin/endurance.svg
 	$(GO) run ./tests/endurance -diskvd $(BIN)/diskvd -duration $(DURATION) -chart $(BIN)/endurance.svg
 
-compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 20; micromamba)
+compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 26; micromamba)
 	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
 		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v $(call sample,-of 3) -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
@@ -335,13 +335,9 @@ lint: $(GOLANGCI_DIR) ## run golangci-lint
 	$(LINT) ./tests/bubble
 	$(GO) test -vet=off ./tests -run OneEffect
 
-# The build from source takes minutes.
+# The linter must be built with the release of Go whose code it reads.
 $(GOLANGCI_DIR):
-ifeq ($(shell command -v micromamba),)
 	$(ROOMY) GOBIN=$@/bin $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_VERSION)
-else
-	$(call conda,golangci-lint=$(GOLANGCI_VERSION),GOLANGCI_DIR)
-endif
 
 fmt: ## format the code
 	gofmt -w $$(git ls-files '*.go')

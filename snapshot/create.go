@@ -157,7 +157,7 @@ func (w *writer) block(kind blockType, raw []byte) error {
 	}
 	h := blockHead{kind: kind, codec: codecS2, raw: len(raw)}
 	body := w.out[blockHeadSize:]
-	h.stored = len(s2.Encode(body, raw))
+	h.stored = len(s2.Encode(body, raw)) //nolint:staticcheck // S2 is the format of snapshots
 	if !w.version.worthCompressing(h.raw, h.stored) {
 		h.codec, h.stored = codecStored, copy(body, raw)
 	}

@@ -134,8 +134,8 @@ func TestGoRedisCluster(t *testing.T) {
 			mu.Lock()
 			defer mu.Unlock()
 			masters++
-			for it.Next(ctx) {
-				found[it.Val()]++
+			for key := range it.Vals(ctx) {
+				found[key]++
 			}
 			return it.Err()
 		}))

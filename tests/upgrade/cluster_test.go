@@ -6,10 +6,10 @@ import (
 	"strconv"
 	"testing"
 
-	"filippo.io/age"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/internal/sys/envelope"
 	"diskv/shard"
 	"diskv/tests/process"
 	"diskv/tests/process/workload"
@@ -74,9 +74,9 @@ func refuseShardmaster(t *testing.T, b builds) {
 	g := process.StartCluster(t, process.Options{Binary: b.present.Server(), Size: 1, Shardmasters: 1, Groups: 1}).Shardmasters
 	m := g.Members[0]
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level", release.Current.String()))
-	key, err := age.GenerateX25519Identity()
+	_, key, err := envelope.NewKey()
 	require.NoError(t, err)
-	_, err = b.present.Run(t.Context(), "diskvctl option set backup-public-key", key.Recipient().String(), "--addr", m.Addr)
+	_, err = b.present.Run(t.Context(), "diskvctl option set backup-public-key", string(key), "--addr", m.Addr)
 	require.NoError(t, err)
 	send(t, m, "SAVE")
 	require.NoError(t, g.Stop(process.Patiently(t)))

@@ -18,6 +18,7 @@ func TestHelpGroupsByTask(t *testing.T) {
 	root, watch := command("root"), command("watch")
 	GroupCommands(root, "Every day", watch, command("add"))
 	GroupFlags(root, []FlagGroup{{"Common", "c absent a"}, {"Empty", "absent"}})
+	new(Program).readInput(root)
 	require.Regexp(t, `Every day:\s+watch\s+add\s+Common:\s+--c\s+--a\s+Other flags:\s+--b\s+Use `, root.UsageString())
 	require.Regexp(t, `\nFlags:\s+--a\s+--b\s+--c\s*$`, watch.UsageString())
 }

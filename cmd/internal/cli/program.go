@@ -52,6 +52,11 @@ type Program struct {
 func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []string) error {
 	p.name = root.Name()
 	p.readInput(root)
+	usage := root.UsageFunc()
+	root.SetUsageFunc(func(cmd *cobra.Command) error {
+		p.readFlags(cmd) // cobra adds --help late, and pflag would show only that flag with [=true|false]
+		return usage(cmd)
+	})
 	root.SetArgs(append([]string{}, args...)) // cobra would read os.Args instead of nil
 	root.SetIn(p.In)
 	root.SetOut(p.Out)

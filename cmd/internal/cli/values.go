@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -89,7 +88,7 @@ func (v value) Set(typed string) error {
 		return err
 	}
 	err = v.Value.Set(text)
-	if errors.As(err, new(*strconv.NumError)) {
+	if err != nil && strings.HasPrefix(strings.TrimPrefix(v.Type(), "u"), "int") { // the reading has found an integer
 		return errors.New("is out of range")
 	}
 	return err
@@ -107,8 +106,8 @@ func Values(f *pflag.Flag) []string {
 	return []string{inner.String()}
 }
 
-// readInput installs the readings in a command and its subcommands.
-func (p *Program) readInput(cmd *cobra.Command) {
+// readFlags installs the readings of a command's flags.
+func (p *Program) readFlags(cmd *cobra.Command) {
 	install := func(f *pflag.Flag) {
 		if _, done := f.Value.(value); done {
 			return
@@ -121,6 +120,11 @@ func (p *Program) readInput(cmd *cobra.Command) {
 	}
 	cmd.Flags().VisitAll(install)
 	cmd.PersistentFlags().VisitAll(install)
+}
+
+// readInput installs the readings in a command and its subcommands.
+func (p *Program) readInput(cmd *cobra.Command) {
+	p.readFlags(cmd)
 	if check := cmd.Args; check != nil && !cmd.HasSubCommands() {
 		cmd.Args = func(cmd *cobra.Command, args []string) error {
 			if err := check(cmd, args); err != nil {

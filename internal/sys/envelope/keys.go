@@ -89,6 +89,7 @@ func (k PublicKeys) ID() uint64 {
 }
 
 func (k PublicKeys) recipients() ([]age.Recipient, error) {
+	//nolint:staticcheck // groups have X25519 keys, which the replacement refuses
 	return age.ParseRecipients(strings.NewReader(strings.ReplaceAll(string(k), ",", "\n")))
 }
 
@@ -105,7 +106,7 @@ type PrivateKeys []age.Identity
 
 // NewKey returns the content of a key file, as age-keygen writes it, and its public key.
 func NewKey() (file []byte, public PublicKeys, err error) {
-	key, err := age.GenerateX25519Identity()
+	key, err := age.GenerateX25519Identity() //nolint:staticcheck // a rotation lists the new key beside the old one, and age mixes no kinds
 	if err != nil {
 		return nil, "", err
 	}
