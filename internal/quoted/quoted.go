@@ -70,6 +70,7 @@ func Errorf(format string, args ...any) error {
 		case error:
 		default:
 			fixed[i] = operand{arg}
+			former[i] = formerOperand{arg}
 		}
 	}
 	return &message{fmt.Errorf(format, fixed...), fmt.Errorf(format, former...).Error()}

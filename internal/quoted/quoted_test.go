@@ -36,3 +36,8 @@ func TestAnOldLevelKeepsItsText(t *testing.T) {
 	require.Equal(t, fmt.Sprintf(`"%[1]s" %[1]s: "%[1]s": EOF`, unassigned), quoted.At(release.FixedQuoting, err))
 	require.Equal(t, "EOF", quoted.At(release.Fourth, io.EOF))
 }
+
+func TestAnOldLevelKnowsOnlyTheCharactersOfItsTime(t *testing.T) {
+	err := quoted.Errorf("%.4q %s", "\U0001fae8\U0001fae9\u2ffc\xff!", "\U0001fae9") // of Unicode 15.0, 16 and 15.1
+	require.Equal(t, "\"\U0001fae8"+`\U0001fae9\u2ffc\xff" `+"\U0001fae9", quoted.At(release.Fourth, err))
+}
