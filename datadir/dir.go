@@ -249,8 +249,7 @@ func (d *Dir) explain(err error) error {
 		return err
 	}
 	which, newest := "the build that wrote it", d.Identity().Release
-	var level *release.LevelError
-	if errors.As(err, &level) {
+	if level, ok := errors.AsType[*release.LevelError](err); ok {
 		newest = max(newest, level.Group)
 	}
 	if newest > release.Current {

@@ -41,8 +41,8 @@ func listpackBomb(head, element string, n int) []byte {
 
 // pendingStream returns a stream with n pending entries. Their rows repeat the group's name.
 func pendingStream(nameBytes, n int) []byte {
-	s := stream.Content{Head: stream.Head{Last: stream.MaxID, Added: int64(n)}}
-	g := stream.GroupContent{Group: stream.Group{Name: make([]byte, nameBytes)}, Consumers: []stream.Consumer{{}}}
+	s := stream.Content{Last: stream.MaxID, Added: int64(n)}
+	g := stream.GroupContent{Name: make([]byte, nameBytes), Consumers: []stream.Consumer{{}}}
 	for i := range n {
 		s.Entries = append(s.Entries, stream.Entry{ID: stream.ID{Millis: uint64(i + 1)}, Fields: stream.NewFields(pairs(1)())})
 		g.Pending = append(g.Pending, stream.Pending{ID: stream.ID{Millis: uint64(i*104729%n + 1)}})

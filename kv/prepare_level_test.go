@@ -18,6 +18,6 @@ func TestLevelOfACommand(t *testing.T) {
 	p, refusal := Prepare([][]byte{[]byte("SET"), []byte("k"), []byte("v")})
 	require.Nil(t, refusal)
 	require.Equal(t, release.First, p.Level)
-	a := admission{spec: &Spec{}, transaction: &transaction{commands: []admitted{{admission: admission{spec: &later}}, {admission: admission{spec: &Spec{}}}}}}
+	a := admission{spec: &Spec{}, transaction: &transaction{commands: []admitted{{spec: &later}, {spec: &Spec{}}}}}
 	require.Equal(t, later.Level(), a.level())
 }

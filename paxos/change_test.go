@@ -12,7 +12,7 @@ import (
 // changeEntry returns an entry of a Change of three founders.
 func changeEntry(s Slot, number uint64, voters Members) Entry {
 	before := FirstMembers(3)
-	ch := Change{Before: before, Membership: Membership{Number: number, Voters: voters, Leaving: before &^ voters}}
+	ch := Change{Before: before, Number: number, Voters: voters, Leaving: before &^ voters}
 	if ch.barrier() {
 		ch.At = s
 	}

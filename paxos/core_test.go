@@ -29,7 +29,7 @@ func TestVectorOver(t *testing.T) {
 }
 
 func TestWindow(t *testing.T) {
-	put := func(w *window, s Slot, size int) { w.put(heldEntry{Entry: Entry{Slot: s, Value: make([]byte, size)}}) }
+	put := func(w *window, s Slot, size int) { w.put(heldEntry{Slot: s, Value: make([]byte, size)}) }
 	w := window{first: 5}
 	require.Equal(t, Slot(4), w.last())
 	for s := range Slot(4) {

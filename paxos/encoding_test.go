@@ -187,7 +187,7 @@ var goldenMessages = []struct {
 	{"1d", Working{testBallot}, false, hexBallot},
 	{"1e", MemberNotice{testMembership}, false, hexMembership},
 	{"23", ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, false, "01000000" + "6b" + "0200000000000000" + "03000000" + "04000000"},
-	{"24", ValueReply{ValueRequest: ValueRequest{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4}, Applied: 5, Value: []byte("abc")}, false,
+	{"24", ValueReply{Key: []byte("k"), Slot: 2, Length: 3, Sum: 4, Applied: 5, Value: []byte("abc")}, false,
 		"01000000" + "6b" + "0200000000000000" + "03000000" + "04000000" + "0500000000000000" + "00" + "03000000" + "616263"},
 	{"25", Standing{Kept: 2, Sound: true, Ask: 3, LastVote: 4, Copies: Copies{
 		Applied: 5, Digest: 6, Offered: SnapshotID{7, digest, 8}, Sending: 5, Receiving: SnapshotID{9, digest, 10}, Source: 2, Received: 11,

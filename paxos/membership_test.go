@@ -132,7 +132,7 @@ func TestHardStateWithMembersGolden(t *testing.T) {
 
 func FuzzDecodeChange(f *testing.F) {
 	f.Add(encodeChange(&Change{Before: setOf(0, 1, 3), Membership: testMembership}))
-	f.Add(encodeChange(&Change{Membership: Membership{Number: 1, Voters: setOf(0)}}))
+	f.Add(encodeChange(&Change{Number: 1, Voters: setOf(0)}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if ch, err := DecodeChange(in); err == nil {
 			require.Equal(t, in, encodeChange(&ch))

@@ -133,7 +133,7 @@ func TestOnlyAMajorityOfDigestsCausesAReload(t *testing.T) {
 	} {
 		d, heard := digests{slot: digestSpacing, own: 1}, new(reports)
 		for i, digest := range tt.others {
-			heard.of[1+i] = heardReport{Report: paxos.Report{DigestSlot: d.slot, Digest: digest}, reportTime: reportedAt(0)}
+			heard.of[1+i] = heardReport{DigestSlot: d.slot, Digest: digest, reportTime: reportedAt(0)}
 		}
 		d.judge(0, d.count(0, paxos.FirstMembers(3), 0, heard), d.slot, new(outbox))
 		require.Equal(t, tt.reload, d.reload != nil, name)

@@ -168,7 +168,7 @@ func TestIdentityRefuses(t *testing.T) {
 }
 
 var testMemory = peerMemory{
-	{nonce: 0x1111111111111111, Holding: paxos.Holding{Boot: 4, BootID: 0x2222222222222222, Last: 9, Promised: paxos.Ballot{Round: 3, Replica: 2}}},
+	{nonce: 0x1111111111111111, Boot: 4, BootID: 0x2222222222222222, Last: 9, Promised: paxos.Ballot{Round: 3, Replica: 2}},
 	{},
 	{nonce: 5},
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func requests(round, seq uint64) paxos.Requests {
-	return paxos.Requests{Stream: paxos.Stream{Origin: 7, Round: round, Seq: seq}, List: []paxos.Request{{Command: []byte("c")}}}
+	return paxos.Requests{Origin: 7, Round: round, Seq: seq, List: []paxos.Request{{Command: []byte("c")}}}
 }
 
 func TestIntakeEndsARoundAtItsFirstGap(t *testing.T) {

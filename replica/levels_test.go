@@ -123,7 +123,7 @@ func TestOrderToFinishWaitsBrieflyForTheLastMember(t *testing.T) {
 func TestDelayOfALevelBeginsWhenAllSupportIt(t *testing.T) {
 	l := levels{opts: &Options{Level: release.Third, UpgradeDelay: time.Hour}, self: new(Identity), reports: new(reports), group: release.Second}
 	hear := func(now time.Duration, level release.Level) {
-		l.reports.of[1] = heardReport{Report: paxos.Report{Level: uint32(level)}, reportTime: reportedAt(now)}
+		l.reports.of[1] = heardReport{Level: uint32(level), reportTime: reportedAt(now)}
 		require.True(t, l.survey(now, paxos.Only(1), true))
 	}
 	hear(0, release.Third)

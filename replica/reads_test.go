@@ -228,7 +228,7 @@ func TestReadIndexServesOnlyEarlierReadsOfItsBallot(t *testing.T) {
 	rs.setBallot(ballot, false)
 	ask := func() { rs.askLeader(0, time.Second, &asked, rand.New(rand.NewPCG(1, 2))) }
 	answer := func(request int, slot paxos.Slot) {
-		rs.onReadIndex(paxos.ReadIndex{ReadRequest: paxos.ReadRequest{Ballot: ballot, ID: asked[request]}, Slot: slot})
+		rs.onReadIndex(paxos.ReadIndex{Ballot: ballot, ID: asked[request], Slot: slot})
 	}
 	rs.follower.add(query{token: "early"})
 	ask()

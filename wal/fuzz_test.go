@@ -95,8 +95,7 @@ func FuzzOpen(f *testing.F) {
 		scan, scanErr := Scan(vfs.OS, dir, func(uint64, Record, int64) error { return nil })
 		replay, got := gather()
 		l, report, err := Open(dir, quiet(), replay)
-		var damage *CorruptionError
-		if errors.As(err, &damage) {
+		if damage, ok := errors.AsType[*CorruptionError](err); ok {
 			require.ErrorAs(t, scanErr, &damage)
 			return
 		}

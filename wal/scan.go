@@ -99,8 +99,7 @@ func unfinished(fsys vfs.FS, dir string, numbers []uint64) (bool, error) {
 		return false, nil
 	}
 	data, err := readSegment(fsys, dir, 1)
-	var damage *CorruptionError
-	if errors.As(err, &damage) {
+	if _, ok := errors.AsType[*CorruptionError](err); ok {
 		return true, nil // no file yet
 	}
 	return bytes.Count(data, []byte(frameMagic)) <= 1, err

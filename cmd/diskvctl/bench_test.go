@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -39,7 +38,7 @@ func TestBenchLeavesTheKeysAsTheyWere(t *testing.T) {
 
 		ctx, interrupt := context.WithCancel(t.Context())
 		defer interrupt()
-		a := &app{client: c, timeout: patience, Program: cli.Program{Out: io.Discard, Err: io.Discard}}
+		a := &app{client: c, timeout: patience, Out: io.Discard, Err: io.Discard}
 		ended := make(chan error, 1)
 		go func() {
 			ended <- (&benchmark{app: a, duration: 2 * patience, clients: 4, keys: 200, valueBytes: 1}).run(ctx)

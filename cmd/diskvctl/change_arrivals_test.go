@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -19,7 +18,7 @@ func sized(spare int64, shards map[shard.ID]int64) *groupSizes {
 	free := kv.ShardSize{Whole: spare, Resident: spare}
 	g := &groupSizes{intake: kv.ShardIntake{Batch: free, Spare: free}, shards: map[shard.ID]contents{}}
 	for id, bytes := range shards {
-		g.shards[id] = contents{ShardSize: kv.ShardSize{Whole: bytes, Resident: bytes}}
+		g.shards[id] = contents{Whole: bytes, Resident: bytes}
 	}
 	return g
 }
@@ -78,7 +77,7 @@ func TestAPlanRefusesToSendOnAShardOfUnknownSize(t *testing.T) {
 	sizes := map[shard.GroupID]*groupSizes{1: nil, 2: sized(0, nil), 3: sized(0, nil)}
 	sizes[2].awaited = map[shard.ID]awaitedShard{0: {from: 1}}
 	var warnings strings.Builder
-	a := &app{Program: cli.Program{Err: &warnings}}
+	a := &app{Err: &warnings}
 	require.NoError(t, a.warnOfUnknownSizes(sizes, owned(2, 2), owned(2, 3)), "another shard")
 	require.ErrorContains(t, a.warnOfUnknownSizes(sizes, owned(2), owned(3)), "wait until it has arrived from group 1 (--force overrides)")
 	require.Contains(t, warnings.String(), "shard 0 is still on its way from group 1")
@@ -97,7 +96,7 @@ func TestAPlanNamesAGroupThatItCannotCheck(t *testing.T) {
 	}
 	warnings := func(from, to shard.GroupID) string {
 		var text strings.Builder
-		(&app{Program: cli.Program{Err: &text}}).warnOfUncheckedMoves(groups, sizes, []move{{From: from, To: to}})
+		(&app{Err: &text}).warnOfUncheckedMoves(groups, sizes, []move{{From: from, To: to}})
 		return text.String()
 	}
 	require.Contains(t, warnings(1, 2), "group 1 tells no sizes")
@@ -120,7 +119,7 @@ func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {
 	require.Equal(t, []shortage{{Group: 2, Bytes: 300, Lacking: 620, Members: []string{"small:1", "low:1"}}}, short)
 
 	var warnings strings.Builder
-	a := &app{Program: cli.Program{Err: &warnings}}
+	a := &app{Err: &warnings}
 	require.ErrorContains(t, a.warnOfDisks(short), "the disks of group 2 at small:1, low:1: free some space")
 	require.Contains(t, warnings.String(), "lacks 620 bytes of disk space for them at small:1, low:1")
 }

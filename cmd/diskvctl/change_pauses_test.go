@@ -15,7 +15,6 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/internal/sys/sockets"
-	"diskv/kv"
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/shard"
@@ -270,7 +269,7 @@ func TestStatusNamesEachReceiverThatIsStuck(t *testing.T) {
 
 func TestChangeNamesALongPause(t *testing.T) {
 	var warnings strings.Builder
-	a := &app{Program: cli.Program{Err: &warnings}}
+	a := &app{Err: &warnings}
 	require.NoError(t, a.warnOfPauses([]largeShard{{Shard: 7, Bytes: 1 << 30, Keys: 2, Seconds: 10.24}}))
 	require.Contains(t, warnings.String(), "shard 7 has 1024 MiB in 2 keys, so its commands wait for about 10.2 s")
 }
@@ -288,9 +287,9 @@ func TestManyElementsMakeALongPause(t *testing.T) {
 		require.EqualValues(t, 2, sizes.shards[3300].keys)
 		require.EqualValues(t, 3000, sizes.shards[3300].entries)
 
-		sizes.shards[1] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1, entries: 3e6}
-		sizes.shards[2] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1e6}
-		sizes.shards[3] = contents{ShardSize: kv.ShardSize{Whole: 54 << 20}, keys: 1, entries: 1e4}
+		sizes.shards[1] = contents{Whole: 54 << 20, keys: 1, entries: 3e6}
+		sizes.shards[2] = contents{Whole: 54 << 20, keys: 1e6}
+		sizes.shards[3] = contents{Whole: 54 << 20, keys: 1, entries: 1e4}
 		var before, after shard.Config
 		for id := range shard.Count {
 			before.Owner[id] = 1

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 )
 
@@ -28,7 +27,7 @@ func TestAClusterClientAtOneGroupNamesAllThatForward(t *testing.T) {
 			status.Groups = append(status.Groups, statusOf(1, "member", []member{m}))
 		}
 		var planned, judged strings.Builder
-		(&app{Program: cli.Program{Err: &planned}}).warnOfClusterClients(groups...)
+		(&app{Err: &planned}).warnOfClusterClients(groups...)
 		for _, f := range health.Judge(status.observed()) {
 			judged.WriteString(f.Command + "\n")
 		}

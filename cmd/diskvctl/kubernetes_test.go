@@ -62,7 +62,7 @@ func (j *chartJob) env(name string) (string, bool) {
 }
 
 func (j *chartJob) app() *app {
-	a := &app{env: j.env, Program: cli.Program{Out: io.Discard, Err: io.Discard}}
+	a := &app{env: j.env, Out: io.Discard, Err: io.Discard}
 	root := a.root()
 	require.NoError(j.t, a.environment(root))
 	return a

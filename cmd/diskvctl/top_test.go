@@ -54,7 +54,7 @@ func TestTopCountsEachCommandOnce(t *testing.T) {
 }
 
 func TestTopPrintsKeysAndPrograms(t *testing.T) {
-	f := topFrame{Next: "nothing to do", Report: top.Report{
+	f := topFrame{Next: "nothing to do",
 		Scan:     &top.Scan{Age: new(200.0)},
 		Prefixes: []top.Prefix{{Name: "user:<id>:cart", Keys: 9, Lasting: 8, Memory: 900, Disk: 50 << 20, Largest: "user:1:cart"}},
 		Queues: []top.Queue{
@@ -62,10 +62,9 @@ func TestTopPrintsKeysAndPrograms(t *testing.T) {
 			{Name: "mail", Type: "stream", Bytes: 100, Length: new(int64(600)), Growth: new(-2.0), EmptyIn: new(300.0)},
 			{Name: "old", DB: 2, Type: "zset", Bytes: 100},
 		},
-		Programs: []top.Program{{Origin: top.Origin{Host: "app1", User: "shop", Name: "web", Library: "redis-py"}, Connections: 4, Commands: 80, BytesIn: 800}},
+		Programs: []top.Program{{Host: "app1", User: "shop", Name: "web", Library: "redis-py", Connections: 4, Commands: 80, BytesIn: 800}},
 		HotKeys:  []top.HotKey{{Name: "flags", Commands: 75}},
-		Needs:    []string{"+select"},
-	}}
+		Needs:    []string{"+select"}}
 	require.Equal(t, `00:00:00  next: nothing to do
 some keys or programs are hidden: they need +select
 

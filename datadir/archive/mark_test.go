@@ -25,7 +25,7 @@ import (
 
 func FuzzMark(f *testing.F) {
 	const line = `{"Version":1,"Positions":[{"ID":0,"Servers":["a:1"],"Incarnation":2,"Slot":3,"Date":4,"Digest":5,"Awaiting":false}]}`
-	text := Mark{{Group: shard.Group{Servers: []string{"a:1"}}, Incarnation: 2, Slot: 3, Date: 4, Digest: 5}}.encode()
+	text := Mark{{Servers: []string{"a:1"}, Incarnation: 2, Slot: 3, Date: 4, Digest: 5}}.encode()
 	require.Equal(f, []string{line, "cec8c0b8", ""}, strings.Split(string(text), "\n"))
 	for i := range text {
 		text[i] ^= 1
@@ -67,7 +67,7 @@ func newScripted(t *testing.T) *scripted {
 }
 
 func (c *scripted) position(id shard.GroupID) mark.Position {
-	p := mark.Position{Group: shard.Group{ID: id}, Incarnation: 7}
+	p := mark.Position{ID: id, Incarnation: 7}
 	if id == 0 {
 		p = mark.OfMasters(c.masters, 7)
 	}

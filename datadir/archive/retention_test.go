@@ -20,7 +20,7 @@ func TestRetentionKeepsTheNewestMark(t *testing.T) {
 		r.backUp()
 	}
 	oldestAfterMark := func(group shard.GroupID, slot uint64) paxos.Slot {
-		m := Mark{{Incarnation: 7, Slot: 1, Date: int64(slot)}, {Group: shard.Group{ID: group}, Incarnation: uint64(r.id.Cluster), Slot: slot}}
+		m := Mark{{Incarnation: 7, Slot: 1, Date: int64(slot)}, {ID: group, Incarnation: uint64(r.id.Cluster), Slot: slot}}
 		require.NoError(t, m.Save(t.Context(), r.store))
 		_, err := r.history().Prune(t.Context(), dateOf(1000))
 		require.NoError(t, err)

@@ -21,7 +21,7 @@ type world map[string]*memberReport
 // an old place, ! is such a machine but down, d is drained, x leaves, and a space is a free place.
 func (w world) add(group uint64, letters string) world {
 	for i, letter := range letters {
-		r := &memberReport{report: report{Group: group, Member: i, Ready: true, Shards: &reportShards{}}}
+		r := &memberReport{Group: group, Member: i, Ready: true, Shards: &reportShards{}}
 		r.Role = map[rune]string{'L': "leader", 'f': "follower", 'w': "candidate", 'r': "recovering", 'e': "forming",
 			'j': "joining", 'n': "recovering", 'd': "follower", 'x': "follower"}[letter]
 		r.Disk.Dir, r.Slots.Last = fmt.Sprint("/my data/", i), uint64(i)
@@ -35,7 +35,7 @@ func (w world) add(group uint64, letters string) world {
 			if other != ' ' {
 				r.Members = append(r.Members, reportMember{
 					Member: j, Address: fmt.Sprint(group, ":", j), Role: map[rune]string{'f': "follower", 'd': "follower", 'x': "follower"}[other],
-					placement: placement{Joining: other == 'j' || other == '?', Leaving: other == 'x', Drained: other == 'd'}, New: other == 'n' || other == '!',
+					Joining: other == 'j' || other == '?', Leaving: other == 'x', Drained: other == 'd', New: other == 'n' || other == '!',
 				})
 			}
 		}
@@ -259,7 +259,7 @@ func TestRightsEndAtTheOwnGroup(t *testing.T) {
 	w := sharded("Lff", "Lff", "Lff")
 	for _, r := range w {
 		private := fmt.Sprint("private-", r.Group)
-		r.Slow, r.Programs = []reportSlow{{Arguments: private, Client: private}}, []program{{Origin: Origin{Name: private}}}
+		r.Slow, r.Programs = []reportSlow{{Arguments: private, Client: private}}, []program{{Name: private}}
 	}
 	c := w.survey("1:1").cluster()
 	for granted, want := range map[rights]int{{}: 0, {Clients: true}: 1, {Arguments: true}: 6, {true, true, true}: 7} {

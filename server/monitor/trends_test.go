@@ -56,8 +56,8 @@ func TestGroupCountsEachEvictionOnceAndOutlastsAReset(t *testing.T) {
 		leads         bool
 		hits, evicted int64
 	}{{false, 4, 100}, {true, 10, 103}, {true, 0, 0}, {true, 5, 2}, {false, 5, 50}} {
-		s := node.Status{Hits: now.hits, Misses: int64(i), Evicted: now.evicted}
-		s.Membership = new(paxos.Membership)
+		s := node.Status{Hits: now.hits, Misses: int64(i), Evicted: now.evicted,
+			Membership: new(paxos.Membership)}
 		if now.leads {
 			s.Members = []replica.MemberStatus{}
 		}

@@ -19,8 +19,8 @@ func TestOnlyVotersOfTheShardmastersAreLearned(t *testing.T) {
 
 func TestKnownShardmastersHavePrecedence(t *testing.T) {
 	known := &node.Shardmasters{Cluster: 1, Number: 2}
-	own, newer := &masterAnswer{Shardmasters: *known}, &masterAnswer{Shardmasters: node.Shardmasters{Cluster: 1, Number: 3}}
-	other := &masterAnswer{Shardmasters: node.Shardmasters{Cluster: 2, Number: 9}, ready: true}
+	own, newer := &masterAnswer{Shardmasters: *known}, &masterAnswer{Cluster: 1, Number: 3}
+	other := &masterAnswer{Cluster: 2, Number: 9, ready: true}
 	require.Same(t, newer, bestAnswer([]*masterAnswer{other, nil, own, newer}, known))
 	require.Same(t, other, bestAnswer([]*masterAnswer{nil, other}, known), "they have started anew")
 	other.ready = false

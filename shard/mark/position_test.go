@@ -7,12 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/shard"
 )
 
 func FuzzPosition(f *testing.F) {
 	const golden = "*7\r\n:0\r\n:2\r\n:3\r\n:4\r\n:1\r\n:9\r\n*3\r\n:5\r\n:6\r\n$3\r\na:1\r\n"
-	table := []Position{{Group: shard.Group{ID: 5, Servers: []string{"a:1"}}, Incarnation: 6}}
+	table := []Position{{ID: 5, Servers: []string{"a:1"}, Incarnation: 6}}
 	require.Equal(f, golden, string(Position{Incarnation: 2, Slot: 3, Date: 9, Digest: 4, Awaiting: true, groups: table}.Append(nil)))
 	read := func(b []byte) (Position, error) {
 		v, _ := resp.NewReplyReader(bytes.NewReader(b), resp.ReplyOptions{}).ReadReply()

@@ -36,7 +36,7 @@ func enumerateSyncs(t *testing.T, syncs ...string) (WorkloadReport, error) {
 			return nil
 		}, nil
 	}
-	r := &run{Options: Options{Failures: t.TempDir(), Chances: 8}}
+	r := &run{Failures: t.TempDir(), Chances: 8}
 	err = r.enumerate(t.Context(), tr)
 	return r.report, err
 }

@@ -31,7 +31,7 @@ type group struct {
 // groups fit on the nodes, and its waits are short.
 func newGroup(t *testing.T, namespace string) *group {
 	t.Helper()
-	g := &group{shell: shell{t: t, dir: t.TempDir()}, namespace: namespace, began: time.Now()}
+	g := &group{t: t, dir: t.TempDir(), namespace: namespace, began: time.Now()}
 	g.prelude = `export KUBECONFIG=$PWD/kubeconfig; REGISTRY=localhost VERSION=next NAMESPACE=` + namespace
 	g.run(`(umask 077; sed "s/user: admin}/user: admin, namespace: $NAMESPACE}/" "$RIG/kubeconfig" >kubeconfig)
 		kubectl create namespace $NAMESPACE

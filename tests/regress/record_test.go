@@ -18,8 +18,8 @@ func TestRecordKeepsWhatHasNotRun(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, r.covers([]testCase{queue, lock}), "make regress-record RUN='^(lock)$'")
 
-	releases := []outcome{{build: "0.5", digest: 255, costs: costs{slots: 3, logBytes: 4}}, {build: "0.6", failures: []string{"SET got OOM"}}}
-	r.update([]row{{comparison: comparison{testCase: lock, releases: releases}}})
+	releases := []outcome{{build: "0.5", digest: 255, slots: 3, logBytes: 4}, {build: "0.6", failures: []string{"SET got OOM"}}}
+	r.update([]row{{testCase: lock, releases: releases}})
 	read, err := parseRecord(r.format([]testCase{queue, lock}))
 	require.NoError(t, err)
 	require.Equal(t, record{"queue at leader": r["queue at leader"], "lock at node/full": releases}, read)

@@ -13,7 +13,7 @@ import (
 
 func example() *Content {
 	return &Content{
-		Head:    Head{Last: ID{0x102, 3}, MaxDeleted: ID{1, 0}, Added: 2},
+		Last: ID{0x102, 3}, MaxDeleted: ID{1, 0}, Added: 2,
 		Entries: []Entry{{ID{0x102, 3}, NewFields([][]byte{[]byte("f"), {}})}},
 		Groups: []GroupContent{{
 			Group:     Group{[]byte("g"), ID{1, 0}, Unknown},

@@ -19,7 +19,7 @@ var producerBytes = golden.Hex(`
 	08 00  18 0105 0106 0170 69`)
 
 func TestGoldenRowsOfProducers(t *testing.T) {
-	c := &Content{Head: Head{Last: ID{5, 6}, Added: 1}, Window: Window{100, 2, 1, 0}, Messages: []Message{{[]byte("p"), []byte("i"), ID{5, 6}}}}
+	c := &Content{Last: ID{5, 6}, Added: 1, Window: Window{100, 2, 1, 0}, Messages: []Message{{[]byte("p"), []byte("i"), ID{5, 6}}}}
 	rows, err := c.Rows()
 	require.NoError(t, err)
 	require.Equal(t, producerBytes, sequence(rows).Pack(nil)[seq.PackedHead:])

@@ -58,10 +58,10 @@ func TestPiecesOfLargeValues(t *testing.T) {
 		"HSET k a 1 b 2 c 3;HPEXPIREAT k 7 FIELDS 2 b c": {Kind: rdb.KindHash, Strings: words("a 1 b 2 c 3"), Dates: []int64{0, 7, 7}},
 		"XADD k 1-2 f v;XGROUP CREATE k g 0 MKSTREAM;XSETID k 1-2 ENTRIESADDED 3 MAXDELETEDID 0-0;XGROUP SETID k g 1-2 ENTRIESREAD -1;" +
 			"XGROUP CREATECONSUMER k g c;XCLAIM k g c 0 1-2 TIME 9 RETRYCOUNT 4 FORCE JUSTID KEEPREF": {Kind: rdb.KindStream, Stream: &stream.Content{
-			Head:    stream.Head{Last: id, Added: 3},
+			Last: id, Added: 3,
 			Entries: []stream.Entry{{ID: id, Fields: stream.NewFields(words("f v"))}},
 			Groups: []stream.GroupContent{{
-				Group:     stream.Group{Name: []byte("g"), Last: id, Read: stream.Unknown},
+				Name: []byte("g"), Last: id, Read: stream.Unknown,
 				Consumers: []stream.Consumer{{Name: []byte("c")}},
 				Pending:   []stream.Pending{{ID: id, Delivered: 9, Deliveries: 4, Consumer: []byte("c")}},
 			}},

@@ -39,7 +39,7 @@ func push(words ...string) string {
 }
 
 func numbered(n uint64) resume.ID {
-	return resume.ID{Source: resume.FirstProcess, Seq: resume.Seq{Number: n}}
+	return resume.ID{Source: resume.FirstProcess, Number: n}
 }
 
 func mark(n uint64) string { return string(resume.AppendMark(nil, resume.Label{ID: numbered(n)})) }

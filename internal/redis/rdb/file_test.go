@@ -60,13 +60,13 @@ var rareValues = []struct {
 	{"dates", 12, "18 e803000000000000 02 03 0161 0162 00 0163 0164", Value{Kind: KindHash, Strings: words("a b c d"), Dates: []int64{1002, 0}}},
 	{"packed dates", 12, "19" + noDate + "0f 0f000000 0300 816102 816202 0001 ff", Value{Kind: KindHash, Strings: words("a b")}},
 	{"metadata", 13, "f3 01 00000000 " + moduleData + "00 0161", Value{Strings: words("a")}},
-	{"miscounted stream", 9, "0f 00 01 0100 00", Value{Kind: KindStream, Stream: &stream.Content{Head: stream.Head{Last: id(1, 0)}}}},
+	{"miscounted stream", 9, "0f 00 01 0100 00", Value{Kind: KindStream, Stream: &stream.Content{Last: id(1, 0)}}},
 	{"producers", 13, "1a 00 00 0001 0000 0000 01 00 4064 4064 01 0170 01 0169 0001 01 00",
-		Value{Kind: KindStream, Stream: &stream.Content{Head: stream.Head{Last: id(0, 1), Added: 1}, Window: stream.Window{Duration: 100, Messages: 100, Added: 1},
+		Value{Kind: KindStream, Stream: &stream.Content{Last: id(0, 1), Added: 1, Window: stream.Window{Duration: 100, Messages: 100, Added: 1},
 			Messages: []stream.Message{{Producer: []byte("p"), IID: []byte("i"), ID: id(0, 1)}}}}},
 	{"released entries", 14, "1b 00 00 0001 0000 0000 01 01 0167 0001 01 01" + rawOne + noDate + "02 00 01" + rawOne + "4064 4064 00 00 00",
-		Value{Kind: KindStream, Stream: &stream.Content{Head: stream.Head{Last: id(0, 1), Added: 1}, Groups: []stream.GroupContent{{
-			Group:     stream.Group{Name: []byte("g"), Last: id(0, 1), Read: 1},
+		Value{Kind: KindStream, Stream: &stream.Content{Last: id(0, 1), Added: 1, Groups: []stream.GroupContent{{
+			Name: []byte("g"), Last: id(0, 1), Read: 1,
 			Consumers: []stream.Consumer{{Name: []byte{}, Active: stream.NeverActive}},
 			Pending:   []stream.Pending{{ID: id(0, 1), Deliveries: 2, Consumer: []byte{}}},
 		}}}}},

@@ -50,13 +50,13 @@ func recorded(tb testing.TB, visit func(release, name string, payload []byte)) {
 
 func sampleStream() *stream.Content {
 	return &stream.Content{
-		Head: stream.Head{Last: id(3, 0), MaxDeleted: id(2, 0), Added: 3},
+		Last: id(3, 0), MaxDeleted: id(2, 0), Added: 3,
 		Entries: []stream.Entry{
 			{ID: id(1, 5), Fields: stream.NewFields(words("f a"))},
 			{ID: id(3, 0), Fields: stream.NewFields(words("g 1 h 2"))},
 		},
 		Groups: []stream.GroupContent{{
-			Group:     stream.Group{Name: []byte("g"), Last: id(3, 0), Read: 3},
+			Name: []byte("g"), Last: id(3, 0), Read: 3,
 			Consumers: []stream.Consumer{{Name: []byte("c")}},
 			Pending:   []stream.Pending{{ID: id(2, 0), Delivered: 1000, Deliveries: 7, Consumer: []byte("c")}},
 		}},

@@ -220,8 +220,7 @@ func (c *CommandReader) advance() bool {
 // refuse drops the current command and stores the error for ReadCommand.
 func (c *CommandReader) refuse(err error) {
 	c.pending = err
-	var limit *LimitError
-	if !errors.As(err, &limit) {
+	if _, ok := errors.AsType[*LimitError](err); !ok {
 		c.broken = true
 		return
 	}

@@ -16,7 +16,7 @@ func plain(s Source, number uint64) ID { return ID{s, Seq{Number: number}} }
 
 func publish(r *Ring, id ID, channel string) {
 	r.Expect(id)
-	r.Add(Message{Label: Label{ID: id}, Channel: []byte(channel)}, plenty)
+	r.Add(Message{ID: id, Channel: []byte(channel)}, plenty)
 }
 
 // keeping returns a wanted ring that knows a peer, and the cursor of a new subscriber.

@@ -37,7 +37,7 @@ func (r request) wasSentBack() bool {
 // allRequests has each kind with each outcome that it can have, apart from those that only change the text of an error.
 // Reads have the key k, and so do most writes.
 func allRequests() []request {
-	all := []request{{Result: settle.Result{Kind: settle.Message}}}
+	all := []request{{Kind: settle.Message}}
 	add := func(kind settle.Kind, k key, outcomes ...settle.Outcome) {
 		for _, o := range outcomes {
 			all = append(all, request{settle.Result{Kind: kind, Outcome: o}, k})

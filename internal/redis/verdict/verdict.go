@@ -99,8 +99,7 @@ func Forgotten(v resp.Value) bool {
 
 // CodeOf returns the code of the error reply in err, or nothing.
 func CodeOf(err error) string {
-	var reply resp.ErrorReply
-	if errors.As(err, &reply) {
+	if reply, ok := errors.AsType[resp.ErrorReply](err); ok {
 		return reply.Code()
 	}
 	return ""

@@ -51,7 +51,7 @@ func TestLargeValuesSurviveDumpAndRestore(t *testing.T) {
 	for i := range names {
 		names[i] = fmt.Appendf(nil, "%016d", i)
 	}
-	s := &stream.Content{Head: stream.Head{Last: stream.MaxID, Added: 50_000}}
+	s := &stream.Content{Last: stream.MaxID, Added: 50_000}
 	for i := range uint64(s.Added) {
 		s.Entries = append(s.Entries, stream.Entry{ID: stream.ID{Millis: i + 1}, Fields: stream.NewFields(names[:2])})
 	}

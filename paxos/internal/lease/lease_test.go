@@ -36,7 +36,7 @@ func TestNoReleaseEndsTheWaitForOthers(t *testing.T) {
 // grantor returns a leader whose round of 1000 ms a quorum has confirmed.
 func grantor(t *testing.T) *Grantor {
 	t.Helper()
-	g := &Grantor{Timing: Timing{Length: 200 * ms, Interval: 50 * ms, Patience: 10 * ms}}
+	g := &Grantor{Length: 200 * ms, Interval: 50 * ms, Patience: 10 * ms}
 	require.False(t, g.BeginRound(900*ms), "nobody reads")
 	g.Want(1000 * ms)
 	require.True(t, g.BeginRound(1000*ms))
@@ -135,7 +135,7 @@ func TestHolderCountsFromItsRequest(t *testing.T) {
 	require.False(t, h.Ask(1000*ms, 0), "nobody reads")
 	h.Want(1000 * ms)
 	require.True(t, h.Ask(1000*ms, 0))
-	h.Take(Grant{Request: Request{AskedAt: 1000 * ms}, Length: 100 * ms, Slot: 5, Time: 7})
+	h.Take(Grant{AskedAt: 1000 * ms, Length: 100 * ms, Slot: 5, Time: 7})
 	require.Equal(t, 1090*ms, h.End(5))
 	require.Zero(t, h.End(4), "slot 5 may be visible")
 	require.EqualValues(t, 7+100*ms, h.LatestTime(1090*ms), "the leader's clock may be faster")
@@ -151,7 +151,7 @@ func TestAGrantAfterTheReturnDoesNotCount(t *testing.T) {
 	h.Want(1000 * ms)
 	h.Ask(1000*ms, 0)
 	h.Return(1000 * ms)
-	h.Take(Grant{Request: Request{AskedAt: 1000 * ms}, Length: 100 * ms})
+	h.Take(Grant{AskedAt: 1000 * ms, Length: 100 * ms})
 	require.Zero(t, h.End(0))
 	require.False(t, h.Awaited(1000*ms))
 }

@@ -22,7 +22,7 @@ type rig struct {
 }
 
 func newRig() *rig {
-	g := &rig{Facts: Facts{Ballot: paxos.Ballot{Round: 1}, HasLeader: true, Origins: new(origin.Table)}, results: map[any][]Result{}}
+	g := &rig{Ballot: paxos.Ballot{Round: 1}, HasLeader: true, Origins: new(origin.Table), results: map[any][]Result{}}
 	g.Sender = New(Config{Member: 1, PieceBytes: 4, ProbeInterval: time.Second, Rand: rand.New(rand.NewPCG(1, 2)), Clients: g})
 	g.choose(g.relay()) // the registration
 	return g

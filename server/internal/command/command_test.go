@@ -31,7 +31,7 @@ func TestShownArgumentsHaveNoSecret(t *testing.T) {
 		{"config|set", "CONFIG SET timeout 1 requirepass sesame", &kv.Spec{}},
 		{"migrate", "MIGRATE host 1 k 0 0 AUTH sesame", Migrate},
 	} {
-		cmd := Command{Resolved: kv.Resolved{Spec: tt.spec, Args: bytes.Fields([]byte(tt.line))}, Handler: tt.handler}
+		cmd := Command{Spec: tt.spec, Args: bytes.Fields([]byte(tt.line)), Handler: tt.handler}
 		require.Equal(t, "(redacted)", string(cmd.Shown()[len(cmd.Args)-1]), tt.line)
 		require.Equal(t, tt.line, string(bytes.Join(cmd.Args, []byte(" "))))
 	}

@@ -64,7 +64,7 @@ func TestProgramsCountOnlyNewTrafficAndClosedConnections(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		require.ElementsMatch(t, []top.Program{
 			{Origin: old.Origin, Connections: 1, Commands: 5},
-			{Origin: top.Origin{Host: "php"}, Commands: 50, BytesIn: 500, BytesOut: 5000},
+			{Host: "php", Commands: 50, BytesIn: 500, BytesOut: 5000},
 		}, p.read(time.Now()))
 
 		for i := range 10 * mostOrigins {

@@ -13,8 +13,8 @@ import (
 // leader.
 func TestWaitCoversForwardedWrites(t *testing.T) {
 	s := replica.Status{Last: 9}
-	require.EqualValues(t, 1, (&Replies{client: client{session: new(session.Session)}}).Written(&s))
-	require.EqualValues(t, 9, (&Replies{client: client{session: &session.Session{Relay: true}}}).Written(&s))
+	require.EqualValues(t, 1, (&Replies{session: new(session.Session)}).Written(&s))
+	require.EqualValues(t, 9, (&Replies{session: &session.Session{Relay: true}}).Written(&s))
 	require.EqualValues(t, 5, (&Replies{wrote: 5}).Written(&s))
 	require.EqualValues(t, 9, (&Replies{wrote: 5, wroteAway: true}).Written(&s))
 }

@@ -29,7 +29,7 @@ func (m *member) Usage() collector.Usage { return m.usage }
 func (m *member) Collect()               { m.forced++ }
 
 func newMember(data int64) *member {
-	m := &member{Facts: Facts{Data: data * mib}, usage: collector.Usage{Limit: limit, Capacity: capacity}}
+	m := &member{Data: data * mib, usage: collector.Usage{Limit: limit, Capacity: capacity}}
 	m.Reserve = New(limit, m)
 	m.collect(data)
 	return m

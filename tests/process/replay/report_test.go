@@ -12,13 +12,13 @@ import (
 
 func TestReport(t *testing.T) {
 	r := &Result{
-		Options: Options{Scenario: "mixed", Members: 3, Duration: time.Minute, Seed: 7, Dir: "dir"},
-		Totals:  workload.Totals{Keys: 12, Rereads: 34},
-		Took:    62 * sec,
+		Scenario: "mixed", Members: 3, Duration: time.Minute, Seed: 7, Dir: "dir",
+		Keys: 12, Rereads: 34,
+		Took: 62 * sec,
 		Faults: []*Record{
-			{Fault: Fault{N: 1, Kind: "kill", Members: []int{1}}, From: 2 * sec, Healed: 3 * sec, To: 4 * sec, Details: []string{"killed <at> once"}},
-			{Fault: Fault{N: 2, Kind: "kill", Members: []int{0}}, From: 10 * sec, Healed: 11 * sec, To: 14 * sec},
-			{Fault: Fault{N: 3, Kind: "lost", Members: []int{2}}, From: 60 * sec},
+			{N: 1, Kind: "kill", Members: []int{1}, From: 2 * sec, Healed: 3 * sec, To: 4 * sec, Details: []string{"killed <at> once"}},
+			{N: 2, Kind: "kill", Members: []int{0}, From: 10 * sec, Healed: 11 * sec, To: 14 * sec},
+			{N: 3, Kind: "lost", Members: []int{2}, From: 60 * sec},
 		},
 		names: []string{"member-0", "member-1", "member-2"},
 	}

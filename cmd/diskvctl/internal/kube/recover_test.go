@@ -85,7 +85,7 @@ func TestRecoveryHeedsTheOperator(t *testing.T) {
 		require.NoError(t, o.recover(Recovery{}), "a suspect log makes no majority")
 		require.NoError(t, o.recover(Recovery{Survivor: "diskv-1"}))
 		require.NotContains(t, o.printed.String(), "warning")
-		require.NoError(t, o.recover(Recovery{Survivor: "diskv-0", Losses: Losses{AcceptSuspect: true, DropDamagedValues: true}, Apply: true}))
+		require.NoError(t, o.recover(Recovery{Survivor: "diskv-0", AcceptSuspect: true, DropDamagedValues: true, Apply: true}))
 		require.Contains(t, o.printed.String(), "warning: diskv-1 may have acknowledged writes that diskv-0 lacks")
 		require.Regexp(t, "data-diskv-0 .* offer .* --accept-suspect=true --drop-damaged-values=true", o.ran[3])
 		require.Contains(t, o.printed.String(), "the output of the offer")
@@ -174,5 +174,5 @@ func TestRecoveryOfASingleNodeResumes(t *testing.T) {
 	withoutIdentity := survivor.Log{Unfit: "no IDENTITY"}
 	require.True(t, interrupted([]Content{{Log: withoutIdentity, Pending: "new"}}))
 	require.False(t, interrupted([]Content{{Log: withoutIdentity}}))
-	require.False(t, interrupted([]Content{{Log: survivor.Log{Cluster: "old"}, Pending: "new"}}))
+	require.False(t, interrupted([]Content{{Cluster: "old", Pending: "new"}}))
 }

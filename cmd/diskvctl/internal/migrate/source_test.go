@@ -6,15 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"diskv/internal/state/upstream"
 )
 
 func TestParseURL(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pass@word")
 	require.NoError(t, os.WriteFile(file, []byte("sesame\n"), 0o600))
-	login := func(user, password string) Login { return Login{Login: upstream.Login{User: user, Password: password}} }
-	encrypted := Login{Login: upstream.Login{TLS: true}}
+	login := func(user, password string) Login { return Login{User: user, Password: password} }
+	encrypted := Login{TLS: true}
 	for text, want := range map[string]Source{
 		"redis://a":                            {Hosts: []string{"a:6379"}},
 		"redis://u:p@/?@a:1/0":                 {Hosts: []string{"a:1"}, Login: login("u", "p@/?")},

@@ -109,8 +109,7 @@ func (a *etcdAsker) ask(ctx context.Context, rs []request, as []answer) error {
 
 // etcdWord returns a short name for an error.
 func etcdWord(err error) string {
-	var known rpctypes.EtcdError
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
 		return known.Code().String()
 	}
 	return status.FromContextError(err).Code().String()
