@@ -144,6 +144,7 @@ func (r *Replica) tickLevels() {
 	case l.unwritten() || l.awaitsFirstCommand():
 		r.tickFounding()
 	case r.leading && fresh && l.riseDue(r.now.Mono):
+		r.proposeBatch(nil) // dates the rise, so that a restore to an earlier moment has the old level
 		r.proposeLevel(l.next)
 	}
 }

@@ -69,6 +69,22 @@ func TestLevelRisesAfterTheUpgrade(t *testing.T) {
 	require.ErrorAs(t, err, &above, "a snapshot has the level, too")
 }
 
+// Otherwise a restore to a moment between the last write and the rise would have the new level, which the old release refuses.
+func TestTheRiseOfAnIdleGroupHasItsOwnDate(t *testing.T) {
+	const delay = 20 * time.Second
+	g := formed(t, 3, Options{UpgradeDelay: delay, IdleTime: time.Hour})
+	for _, m := range g.members {
+		m.upgrade(nextLevel)
+	}
+	g.run(delay / 2)
+	g.set("set k 1")
+	write, _ := g.leader().r.Position()
+	g.run(delay)
+	require.Equal(t, nextLevel, g.leader().r.Level())
+	rise, _ := g.leader().r.Position()
+	require.Greater(t, time.Duration(rise.Date-write.Date), delay/4)
+}
+
 // The process of the member ends, and its log still has its vote.
 func TestLevelAboveThatOfARunningMember(t *testing.T) {
 	g := formed(t, 3, Options{})
