@@ -63,6 +63,9 @@ func TestNoFlagShowsThePasswordOfAURL(t *testing.T) {
 		got := runNow(t, noEnv, "proxy", "--members", "a.test:1", "--tls-ca-file", url)
 		require.Contains(t, got.stderr, "xxxxx@")
 	}
+	got := runNow(t, noEnv, "proxy", "--members", "a.test:1", "--tls-ca-file", "redis://a.test:1?db=1&password=sesame")
+	require.Contains(t, got.stderr, "password=xxxxx")
+	require.NotContains(t, got.stderr, "sesame")
 }
 
 func TestTheListsOfMembersAddUp(t *testing.T) {

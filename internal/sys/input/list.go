@@ -47,10 +47,12 @@ var (
 	login          = regexp.MustCompile(`(?s)^(\W*[\w+]+://)?.*@`)
 	passwordOption = regexp.MustCompile(`(?is)(password|pass|pwd|auth)=.*`)
 	urlPassword    = regexp.MustCompile(`(://[^\s/:@"]*:)[^\s"]+@`)
+	queryPassword  = regexp.MustCompile(`(?i)(:/[^\s"]*[?&]\w*(?:password|pass|pwd|auth)=)[^\s"]+`)
 )
 
 // WithoutPasswords returns a whole message without the passwords of its URLs. It covers a URL at any setting, such as the name of a file.
 func WithoutPasswords(message string) string {
+	message = queryPassword.ReplaceAllString(message, "${1}xxxxx")
 	return urlPassword.ReplaceAllString(message, "${1}xxxxx@")
 }
 
