@@ -188,7 +188,7 @@ func (o *proxyOptions) serve(ctx context.Context) error {
 		}
 		defer stop()
 	}
-	o.Logger.Info("proxy started", "listen", l.Addr(), "members", strings.Join(o.Members, ","))
+	o.Logger.Info("proxy started", "listen", l.Addr().String(), "members", strings.Join(o.Members, ","))
 	o.reportStart(o.Logger)
 	return s.Serve(ctx, l)
 }
