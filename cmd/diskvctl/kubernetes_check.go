@@ -87,6 +87,7 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 	if c.SwitchesTLS(now) { // this job cannot talk to the members
 		return c.CheckPlacement(ctx, r, now)
 	}
+	now.AwaitNames(ctx, j.addressesOfPods(now.Members), net.DefaultResolver.LookupHost)
 	if err := j.checkAdmission(ctx); err != nil {
 		return err
 	}
