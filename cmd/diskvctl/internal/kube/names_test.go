@@ -4,15 +4,14 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"diskv/tests/bubble"
 )
 
 func TestTheCheckWaitsOnlyForTheNamesOfRunningMembers(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		running, pending := new(pod), new(pod)
 		running.Status.Phase = "Running"
 		pending.Status.Phase = "Pending"
