@@ -2,7 +2,6 @@ package input
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -40,30 +39,4 @@ func hasLogin(address string) bool {
 		return passwordOption.MatchString(address)
 	}
 	return strings.ContainsAny(address, "@=")
-}
-
-var (
-	// login reaches to the last @, because people do not escape their passwords.
-	login          = regexp.MustCompile(`(?s)^(\W*[\w+]+://)?.*@`)
-	passwordOption = regexp.MustCompile(`(?is)(password|pass|pwd|auth)=.*`)
-	urlPassword    = regexp.MustCompile(`(://[^\s/:@"]*:)[^\s"]+@`)
-	queryPassword  = regexp.MustCompile(`(?i)(:/[^\s"]*[?&]\w*(?:password|pass|pwd|auth)=)[^\s"]+`)
-)
-
-// WithoutPasswords returns a whole message without the passwords of its URLs. It covers a URL at any setting, such as the name of a file.
-func WithoutPasswords(message string) string {
-	message = queryPassword.ReplaceAllString(message, "${1}xxxxx")
-	return urlPassword.ReplaceAllString(message, "${1}xxxxx@")
-}
-
-// WithoutLogin returns a refused value for a message. It hides the login of a URL, and the password of a connection string.
-func WithoutLogin(value string) string {
-	option := passwordOption.FindStringSubmatchIndex(value)
-	if option == nil {
-		return login.ReplaceAllString(value, "${1}xxxxx@")
-	}
-	if strings.Contains(value[option[0]:], "@") { // either password may contain the sign of the other
-		return "xxxxx"
-	}
-	return WithoutLogin(value[:option[0]]) + value[option[2]:option[3]] + "=xxxxx"
 }
