@@ -1,6 +1,8 @@
 package main
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -66,6 +68,14 @@ func TestNoFlagShowsThePasswordOfAURL(t *testing.T) {
 	got := runNow(t, noEnv, "proxy", "--members", "a.test:1", "--tls-ca-file", "redis://a.test:1?db=1&password=sesame")
 	require.Contains(t, got.stderr, "password=xxxxx")
 	require.NotContains(t, got.stderr, "sesame")
+}
+
+func TestNoWarningShowsThePasswordOfAURL(t *testing.T) {
+	var log strings.Builder
+	var w warnings
+	w.add("aclfile redis://app:sesame@a.test:1 would have no effect")
+	w.flush(slog.New(slog.NewTextHandler(&log, nil)))
+	require.Contains(t, log.String(), "aclfile redis://app:xxxxx@a.test:1 would have no effect")
 }
 
 func TestTheListsOfMembersAddUp(t *testing.T) {

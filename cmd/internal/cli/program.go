@@ -75,7 +75,7 @@ func (p *Program) Warnf(format string, args ...any) {
 		p.OnWarning(text)
 		return
 	}
-	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: warning: %s\n", p.name, text)
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: warning: %s\n", p.name, input.WithoutPasswords(text))
 }
 
 // Exit prints the error of Execute in one line, and returns the exit status.
