@@ -104,6 +104,7 @@ var frameTests = map[string]func(*testing.T, launcher){
 		t.Helper()
 		log := filepath.Join(t.TempDir(), "log")
 		cmd, _ := launch(":", nil, "--log-file", log, "--log", "json")
+		awaitLogged(t, log, `"listen":"`)
 		require.NoError(t, os.Rename(log, log+".1"))
 		require.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
 		awaitLogged(t, log, `"msg":"reloaded"`)
