@@ -15,7 +15,7 @@ import (
 //	after                       a library          the Go client    a member           a proxy
 //	an invitation to retry      no write           -                the connection ends, except after [relay.LongRead]
 //	an unknown result           no message         -                the connection ends
-//	a redirect                  -                  -                it ends            -
+//	a redirect                  see [Redirects]    -                it ends            -
 //	a refusal for a low disk    -                  -                no write           -
 //	a failed read               no write that may change its keys
 //
@@ -90,8 +90,7 @@ var lostReads = []string{
 	"ERR the read was forwarded", "ERR the reply of", "ERR the command was executed, but", relay.TooLargeToHold,
 }
 
-// LosesRead reports whether a reply leaves a read without the data that Redis would have returned. The client of a redirect gets
-// the same for its writes.
+// LosesRead reports whether a reply leaves a read without the data that Redis would have returned. [Redirects] covers MOVED.
 func LosesRead(reply []byte) bool {
 	text := errorText(reply)
 	if text == "" {

@@ -182,6 +182,19 @@ func TestNoForwardedWriteChangesTheKeyOfAFailedRead(t *testing.T) {
 	})
 }
 
+func TestNoWriteOvertakesARedirectOfItsSlot(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.send("HGET k -MOVED", "DEL other", "DEL k", "GET k", "DEL {k}2")
+		require.Equal(t, "-MOVED x +other -MOVED x +k -MOVED x", w.received())
+		begun := time.Now()
+		require.False(t, w.AwaitMore())
+		w.send("DEL k")
+		require.Equal(t, "+k", w.received(), "a library that follows redirects may be back at once")
+		require.Zero(t, time.Since(begun))
+	})
+}
+
 func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)

@@ -7,11 +7,15 @@ import (
 	"diskv/server/internal/command"
 )
 
-// stop connects the [settle.Stop] of a pipeline with its connection and its clock.
+// stop connects the [settle.Stop] and the [settle.Redirects] of a pipeline with its connection and its clock.
 type stop struct {
 	client
 	settle.Stop
+	redirects settle.Redirects
 }
+
+// IsActive reports whether the stop may refuse a request.
+func (s *stop) IsActive() bool { return s.Stop.IsActive() || !s.redirects.IsEmpty() }
 
 // caller returns the present caller of the connection.
 func (c *client) caller() settle.Caller {
@@ -42,7 +46,11 @@ func (s *stop) note(reply []byte) {
 
 // noteRequest follows note if the error answers a request.
 func (s *stop) noteRequest(req *command.Request, reply []byte) {
-	switch now := s.member.Node.Uptime(); {
+	now := s.member.Node.Uptime()
+	if req.Keyed && s.caller().Kind == settle.Library {
+		s.redirects.Note(int(req.Shard), reply, now)
+	}
+	switch {
 	case req.OnlyReads():
 		s.NoteRead(&req.Prepared, reply, now)
 	case !settle.FailsLikeARead(reply):
@@ -66,7 +74,11 @@ func (s *stop) refusal(req *command.Request) string {
 		Publishes: req.Publishes() || req.MayPublish(),
 		Keys:      &req.Prepared,
 	}
-	return s.Refusal(described, s.member.Node.Uptime())
+	refusal := s.Refusal(described, s.member.Node.Uptime())
+	if refusal == "" && described.Changes && req.Keyed {
+		return s.redirects.Refusal(int(req.Shard))
+	}
+	return refusal
 }
 
 // refusalElsewhere is refusal for a request that goes to another member. After the error for a moving shard that holds for reads
@@ -91,6 +103,11 @@ func (s *stop) admitted(reqs []request) int {
 // awaitPipeline waits for the rest of a stopped pipeline, and returns whether more has arrived. Otherwise it ends the stop.
 // The client has no whole command left.
 func (s *stop) awaitPipeline() (more bool) {
+	if s.conn.In.MayHaveMore() {
+		s.redirects.CaughtUp(s.member.Node.Uptime())
+	} else {
+		s.redirects.End()
+	}
 	if !s.AwaitsSilence() || s.conn.Quitting() {
 		return false
 	}
