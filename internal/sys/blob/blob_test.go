@@ -66,6 +66,15 @@ func TestLocations(t *testing.T) {
 		_, err := blob.Open(location)
 		require.ErrorContains(t, err, "s3://BUCKET/PREFIX")
 	}
+	for _, location := range []string{"s3://KEY:Sesame@bucket/a", "s3://KEY:Sesame/b/c@bucket/a", "s3://KEY:/Sesame@bucket", "s3://KEY:Sesame@bucket/a@b"} {
+		_, err := blob.Open(location)
+		require.ErrorContains(t, err, "set AWS_ACCESS_KEY_ID")
+		require.NotContains(t, err.Error(), "Sesame")
+	}
+	for _, location := range []string{"s3://bucket/me@home", "s3://tenant:Bucket/a", "s3://tenant:bucket/me@home"} {
+		_, err := blob.Open(location)
+		require.NoError(t, err)
+	}
 	t.Setenv("AWS_ENDPOINT_URL_S3", "localhost:9000")
 	_, err := blob.Open("s3://bucket")
 	require.ErrorContains(t, err, "set AWS_ENDPOINT_URL")

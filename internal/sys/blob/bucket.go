@@ -3,6 +3,7 @@ package blob
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -30,9 +31,24 @@ type bucket struct {
 	listings *listings
 }
 
+var errLogin = errors.New("an S3 location takes no login: use s3://BUCKET/PREFIX, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
+
+// hasLogin reports whether a location is KEY:SECRET@BUCKET. A secret may contain a slash, and its first part would then go to the
+// store, the log and INFO as the name of a bucket. But Ceph has names with a colon too: TENANT:BUCKET.
+func hasLogin(name, prefix string) bool {
+	_, ofTenant, hasColon := strings.Cut(name, ":")
+	if hasColon && strings.Contains(prefix, "@") {
+		return s3utils.CheckValidBucketNameStrict(ofTenant) != nil
+	}
+	return strings.Contains(name, "@")
+}
+
 // openBucket takes BUCKET/PREFIX.
 func openBucket(location string) (Store, error) {
 	name, prefix, _ := strings.Cut(location, "/")
+	if hasLogin(name, prefix) {
+		return nil, errLogin
+	}
 	if err := s3utils.CheckValidBucketName(name); err != nil {
 		return nil, fmt.Errorf("%s%s: %w: use s3://BUCKET/PREFIX", s3Scheme, location, err)
 	}
