@@ -80,9 +80,14 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 	return a.Result(s, func() {
 		silent := slices.IndexFunc(members, func(m member) bool { return m.err != nil })
 		ahead := slices.IndexFunc(s.Members, func(m memberRelease) bool { return m.supportsOtherThan(s.Level) })
+		behind := slices.ContainsFunc(s.Members, func(m memberRelease) bool { return !m.supportsOtherThan(s.Level) })
 		switch {
 		case s.Next == s.Level && silent >= 0:
 			a.Printf("feature level %s: the release at %s is unknown, and so is whether an upgrade is pending\n", s.Level, members[silent].address)
+		case s.Next == s.Level && !behind && best.info["service"] == "sharded":
+			a.Printf("feature level %s: this group is upgraded, and follows the level of its shardmasters: ask one of them\n", s.Level)
+		case s.Next == s.Level && !behind && best.info["service"] == "shardmaster":
+			a.Printf("feature level %s: the shardmasters are upgraded, and wait for all groups: ask each of them\n", s.Level)
 		case s.Next == s.Level && ahead >= 0:
 			a.Printf("feature level %s: only some members support %s, so upgrade the others\n", s.Level, s.Members[ahead].Supports)
 		case s.Next == s.Level:
@@ -100,6 +105,9 @@ func (a *app) finishUpgrade(ctx context.Context, best member, _ []member) error 
 	}
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.UPGRADE", "FINISH"); err != nil {
 		return err
+	}
+	if best.info["service"] == "sharded" {
+		return a.Line(map[string]any{"finish": true}, "this group follows the level of its shardmasters: run diskvctl upgrade finish at one of them")
 	}
 	return a.Line(map[string]any{"finish": true}, "the leader raises the feature level if every member supports it within 20 s: see diskvctl upgrade status")
 }

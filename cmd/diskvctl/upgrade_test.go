@@ -45,3 +45,20 @@ func TestAnUpgradeOfSomeMembersIsNotCalledComplete(t *testing.T) {
 		}, time.Minute, 10*time.Millisecond)
 	})
 }
+
+func TestAnUpgradedPartOfAClusterSaysWhatItWaitsFor(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		masters := inproc.StartShardmasters(t, 1)
+		upgraded, old := inproc.StartSharded(t, masters, 1, 1), inproc.StartSharded(t, masters, 2, 1)
+		atMasters, atGroup := at(t, masters.Addrs...), at(t, upgraded.Addrs...)
+		require.Equal(t, cli.ExitOK, atMasters("shard", "join", "1", upgraded.Addrs[0]).status)
+		require.Equal(t, cli.ExitOK, atMasters("shard", "join", "2", old.Addrs[0]).status)
+		masters.Upgrade(release.Current + 1)
+		upgraded.Upgrade(release.Current + 1)
+		require.Eventually(t, func() bool {
+			return strings.Contains(atMasters("upgrade", "status").stdout, "wait for all groups") &&
+				strings.Contains(atGroup("upgrade", "status").stdout, "follows the level of its shardmasters")
+		}, time.Minute, 10*time.Millisecond)
+		require.Contains(t, atGroup("upgrade", "finish").stdout, "run diskvctl upgrade finish at one of them")
+	})
+}
