@@ -168,6 +168,7 @@ func TestOptionsOutlastRestartsAndChangeOnPurpose(t *testing.T) {
 
 		require.Contains(t, c.do("DISKV.OPTION databases 20"), "database 20 has keys")
 		require.Contains(t, c.do("DISKV.OPTION archive backups"), "give an absolute path")
+		require.Contains(t, c.do("DISKV.OPTION archive s3://"), "use s3://BUCKET/PREFIX", "without its slashes, it would name a directory")
 		require.Contains(t, c.do("DISKV.OPTION archive "+filepath.Join(g.Options[0].Dir, "IDENTITY")), "cannot write")
 		require.Contains(t, c.do("DISKV.OPTION port 1"), "no option of a group")
 		require.Equal(t, []string{"OK", "OK"}, c.pipeline("DISKV.OPTION archive "+second, "SET b 1"))

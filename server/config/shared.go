@@ -56,8 +56,11 @@ func (o *Options) SharedFlags(formed paxos.Service) groupopt.Flags {
 
 // ArchiveLocation returns the spelling of a location that means the same in every process.
 func ArchiveLocation(location string) string {
-	if location == "" || strings.Contains(location, "://") {
-		return strings.TrimRight(location, "/")
+	if scheme, rest, isURL := strings.Cut(location, "://"); isURL {
+		return scheme + "://" + strings.TrimRight(rest, "/")
+	}
+	if location == "" {
+		return ""
 	}
 	if absolute, err := filepath.Abs(location); err == nil {
 		return absolute
