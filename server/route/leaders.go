@@ -155,11 +155,11 @@ func electionWait(o *replica.Options, level release.Level) time.Duration {
 }
 
 // AwaitElection returns the view after an ordinary election. It does not wait at a member that has had no leader for longer,
-// because that one may be cut off from the others.
+// because that one may be cut off from the others. Nor does it outlast the timeout of a request.
 func (rt *Router) AwaitElection() *View {
 	for {
 		v := rt.View()
-		left := v.leaderless + electionWait(&rt.opts.Replica, v.Level) - rt.node.Uptime()
+		left := v.leaderless + min(electionWait(&rt.opts.Replica, v.Level), rt.opts.Replica.RequestTimeout) - rt.node.Uptime()
 		if v.Known || left <= 0 {
 			return v
 		}

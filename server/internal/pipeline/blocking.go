@@ -124,7 +124,7 @@ func (b *blockingCall) run() (reply []byte, refusal string) {
 	for b.ctx.Err() == nil {
 		b.Deadline = b.nextDeadline()
 		b.executor.moveWaits.Reset() // the client has asked to wait
-		d := b.executor.awaitShard(b.Prepared, b.executor.outlastsMoves())
+		d := b.executor.awaitDestination(b.Prepared, b.executor.outlastsMoves())
 		switch {
 		case b.lostClient():
 			b.cancel(errClientGone)

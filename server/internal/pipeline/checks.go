@@ -38,7 +38,7 @@ const (
 	leftCluster
 	movingShards
 	sharedPrograms
-	shardArriving
+	unsettled // the shard is on its way, or the next leader is not known yet
 	publication
 	otherMember
 	refusedWrite
@@ -89,8 +89,8 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 		return movingShards, ""
 	case passed < sharedPrograms && e.waitsForPrograms(req):
 		return sharedPrograms, ""
-	case passed < shardArriving && d.Arriving:
-		return shardArriving, ""
+	case passed < unsettled && (d.Arriving || e.lacksLeader(d) && e.needsLeader(req, d)):
+		return unsettled, ""
 	case req.Publishes() && e.publishesHere(req):
 		return publication, ""
 	case !e.runsHere(req, d):
@@ -109,6 +109,12 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 		return lowDisk, ""
 	}
 	return none, ""
+}
+
+// needsLeader reports whether this member can neither run nor publish a request.
+func (e *executor) needsLeader(req *command.Request, d route.Destination) bool {
+	publishes := req.Publishes() && e.publishesHere(req)
+	return !publishes && !e.runsHere(req, d)
 }
 
 // handle deals with the obstacles of the connection behind passed, and then executes a command.
@@ -156,8 +162,8 @@ func (p *Pipeline) handle(cmd *command.Command, passed obstacle) {
 // execute deals with the obstacles of the destination behind passed, and then adds a request to the batch.
 func (e *executor) execute(req *command.Request, passed obstacle) {
 	var d route.Destination
-	if passed == shardArriving {
-		d = e.awaitShard(&req.Prepared, e.outlastsMoves())
+	if passed == unsettled {
+		d = e.awaitDestination(&req.Prepared, e.outlastsMoves())
 	} else {
 		d = e.member.Router.View().Locate(&req.Prepared)
 	}
@@ -168,9 +174,9 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 		e.executeBesideMoves(req)
 	case sharedPrograms:
 		e.executeWithPrograms(req)
-	case shardArriving:
+	case unsettled:
 		e.finishBatch() // the commands before it need not wait
-		e.execute(req, shardArriving)
+		e.execute(req, unsettled)
 	case publication:
 		e.enqueuePublication(req)
 	case otherMember:

@@ -77,7 +77,28 @@ func (e *executor) awaitShard(p *kv.Prepared, repeated bool) route.Destination {
 	return e.member.Router.AwaitFor(p, e.moveWaits.Left(begun))
 }
 
-// AwaitShard returns the destination of a command outside the log, after the same wait as for any other.
+// lacksLeader reports whether a library would get CLUSTERDOWN only because this member knows no leader. A forwarded command waits
+// in the router instead.
+func (e *executor) lacksLeader(d route.Destination) bool {
+	return d.Soon && !d.Arriving && !e.session.Forwards() && !e.outlastsMoves() && e.replies.stop.Invitation() == ""
+}
+
+// awaitDestination is awaitShard after an ordinary election. Even a planned transfer leaves a moment without a leader. Libraries
+// repeat a command late after CLUSTERDOWN, and at once after MOVED, so a mix of both would reorder the commands of a pipeline.
+func (e *executor) awaitDestination(p *kv.Prepared, repeated bool) route.Destination {
+	if e.lacksLeader(e.member.Router.View().Locate(p)) {
+		e.awaitElection()
+	}
+	return e.awaitShard(p, repeated)
+}
+
+func (e *executor) awaitElection() {
+	defer e.noteStall(time.Now())
+	defer e.conn.AwaitOthers()()
+	e.member.Router.AwaitElection()
+}
+
+// AwaitShard returns the destination of a command outside the log, after the same wait for its shard as any other.
 func (p *Pipeline) AwaitShard(req *kv.Prepared) route.Destination {
 	return p.executor.awaitShard(req, p.executor.outlastsMoves())
 }

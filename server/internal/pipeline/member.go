@@ -69,6 +69,7 @@ type Router interface {
 	View() *route.View
 	Await(*kv.Prepared) route.Destination
 	AwaitFor(*kv.Prepared, time.Duration) route.Destination
+	AwaitElection() *route.View
 
 	Forward(commands []*kv.Prepared, yield func(int, resp.Value))
 	ForwardPipelined(commands []*kv.Prepared, fresh bool, waits *movewait.Budget, relay func(int, *route.LongReply), yield func(int, resp.Value))

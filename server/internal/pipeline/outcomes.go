@@ -191,7 +191,7 @@ func (e *executor) answer(req *request, now time.Duration) {
 	w := e.replies
 	switch req.step.Action {
 	case settle.Redirect: // such a client repeats each command by itself
-		w.refuse(&req.Request, e.redirect(&req.Request, e.awaitShard(&req.Prepared, true)))
+		w.refuse(&req.Request, e.redirect(&req.Request, e.awaitDestination(&req.Prepared, true)))
 		return
 	case settle.RefuseOverloaded:
 		w.refuse(&req.Request, req.errorFor(route.Overloaded))

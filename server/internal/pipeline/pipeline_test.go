@@ -66,6 +66,13 @@ func (w *world) HidesCluster() bool                     { return false }
 func (w *world) Databases() int                         { return 16 }
 func (w *world) EndPushes()                             {}
 
+func (w *world) AwaitFor(p *kv.Prepared, _ time.Duration) route.Destination { return w.view.Locate(p) }
+
+func (w *world) AwaitElection() *route.View {
+	w.view.Why = "after the election"
+	return &w.view
+}
+
 func (w *world) ForwardPipelined(commands []*kv.Prepared, _ bool, _ *movewait.Budget, _ func(int, *route.LongReply), yield func(int, resp.Value)) {
 	w.batches = append(w.batches, len(commands))
 	for i, p := range commands {
@@ -187,12 +194,22 @@ func TestNoWriteOvertakesARedirectOfItsSlot(t *testing.T) {
 		w := newWorld(t)
 		w.send("HGET k -MOVED", "DEL other", "DEL k", "GET k", "DEL {k}2")
 		require.Equal(t, "-MOVED x +other -MOVED x +k -MOVED x", w.received())
-		begun := time.Now()
+		require.False(t, w.replies.stop.AwaitsSilence(), "a library that follows redirects may be back at once")
 		require.False(t, w.AwaitMore())
 		w.send("DEL k")
-		require.Equal(t, "+k", w.received(), "a library that follows redirects may be back at once")
-		require.Zero(t, time.Since(begun))
+		require.Equal(t, "+k", w.received())
 	})
+}
+
+func TestARedirectWaitsForAnElection(t *testing.T) {
+	for _, lines := range [][]string{{"SET k v"}, {"GET k"}, {"MULTI", "SET k v"}} {
+		bubble.Test(t, func(t *testing.T) {
+			w := newWorld(t)
+			w.view.Forwards = false
+			w.send(lines...)
+			require.Contains(t, w.received(), "-CLUSTERDOWN after the election", lines)
+		})
+	}
 }
 
 func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {

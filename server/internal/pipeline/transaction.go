@@ -84,15 +84,16 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	return p.member.tooFull(req)
 }
 
-// locateQueued returns the destination of a command after MULTI. It waits for an arriving shard only if the answer would be
+// locateQueued returns the destination of a command after MULTI. It waits for an arriving shard or a leader only if the answer would be
 // a redirect. A member that forwards waits at EXEC.
 func (e *executor) locateQueued(req *command.Request) route.Destination {
 	d := e.member.Router.View().Locate(&req.Prepared)
-	if !d.Arriving || e.forwardsTo(d) {
+	isUnsettled := d.Arriving || e.lacksLeader(d)
+	if !isUnsettled || e.forwardsTo(d) {
 		return d
 	}
 	e.finishBatch() // the commands before it need not wait
-	return e.awaitShard(&req.Prepared, e.outlastsMoves())
+	return e.awaitDestination(&req.Prepared, e.outlastsMoves())
 }
 
 // grows reports whether full memory refuses a queued command.
