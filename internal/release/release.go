@@ -47,6 +47,9 @@ const (
 	// Seventh is release 0.7.
 	Seventh Level = 0<<8 | 7
 
+	// Eighth is release 0.8.
+	Eighth Level = 0<<8 | 8
+
 	// Current is the highest level that this release supports.
 	Current = Seventh
 )
