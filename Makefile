@@ -26,8 +26,8 @@ GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 
-# The commits of the releases 0.1 to 0.6. tests/upgrade names them too.
-RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200
+# The commits of the releases 0.1 to 0.7. tests/upgrade names them too.
+RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200 eb5f0121
 
 # With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades and make apidiff then
 # use the last release, and an older one.

@@ -286,7 +286,7 @@ func TestRestoreRejectsInvalidImage(t *testing.T) {
 		"reply kept and not":       with(func(r [][]byte) [][]byte { r[3][34] = 1; return r }),
 		"end with a count":         with(func(r [][]byte) [][]byte { r[4][4] = 1; return r }),
 	}
-	for _, other := range []byte{2, 10} { // formats
+	for _, other := range []byte{2, 11} { // formats
 		_, err := restore(with(func(r [][]byte) [][]byte { r[0][4] = other; return r }))
 		require.ErrorContains(t, err, "another release wrote it")
 		require.NotErrorIs(t, err, kv.ErrRecord, "it is not damaged")

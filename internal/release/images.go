@@ -16,5 +16,8 @@ const SixthImages = Sixth
 // SeventhImages gives images format 9, which release 0.6 refuses. Those of shardmasters keep their records and format.
 const SeventhImages = Seventh
 
+// EighthImages gives images format 10, which release 0.7 refuses. Those of shardmasters keep their records and format.
+const EighthImages = Eighth
+
 // FastDigests gives snapshot files version 2, whose digest is xxh3-128.
 const FastDigests = Fifth

@@ -8,7 +8,7 @@ import (
 )
 
 // Version is the version of this release.
-const Version = "0.7.0"
+const Version = "0.8.0"
 
 // Level is a feature level. A release that adds a command, a record, a message or changed
 // behaviour introduces a new level. The level has the major and minor version of that
@@ -51,7 +51,7 @@ const (
 	Eighth Level = 0<<8 | 8
 
 	// Current is the highest level that this release supports.
-	Current = Seventh
+	Current = Eighth
 )
 
 func (l Level) String() string { return fmt.Sprintf("%d.%d", l>>8, l&0xff) }

@@ -2,7 +2,7 @@
 name: diskv
 
 x-member: &member
-  image: ${DISKV_IMAGE:-localhost/diskv:0.7.0}
+  image: ${DISKV_IMAGE:-localhost/diskv:0.8.0}
   restart: unless-stopped
   environment:
     DISKV_PEERS: diskv-0:7379,diskv-1:7379,diskv-2:7379

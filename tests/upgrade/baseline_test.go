@@ -21,7 +21,7 @@ import (
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.
 var releases = map[string]string{
-	"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1", "0.6": "c4864200",
+	"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1", "0.6": "c4864200", "0.7": "eb5f0121",
 }
 
 // chosen reports whether the tests use a release. tests/e2e.sh names those of this turn in the variable BASELINES.

@@ -29,7 +29,7 @@
 //	1  reserved  3 bytes, zero
 //	4  count     4 bytes: entries of a settings, penalties, programs, changes, keys, removals or sessions record; shards of an
 //	             incoming, leaving or outgoing record; the format of a state record, which is
-//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, 7 at 0.5, 8 at 0.6, and then 9; 1 in the group record of a converted group; otherwise zero
+//	             3 at feature level 0.1, 4 at 0.2, 5 at 0.3, 6 at 0.4, 7 at 0.5, 8 at 0.6, 9 at 0.7, and then 10; 1 in the group record of a converted group; otherwise zero
 //
 // The rest depends on the kind:
 //
@@ -158,14 +158,17 @@ const (
 	fourthFormat    = 6
 	fifthFormat     = 7
 	sixthFormat     = 8
-	newestFormat    = 9
+	seventhFormat   = 9
+	newestFormat    = 10
 )
 
 // formatAt returns the format of the images of a feature level.
 func formatAt(level release.Level) uint32 {
 	switch {
-	case level >= release.SeventhImages:
+	case level >= release.EighthImages:
 		return newestFormat
+	case level >= release.SeventhImages:
+		return seventhFormat
 	case level >= release.SixthImages:
 		return sixthFormat
 	case level >= release.FifthImages:

@@ -74,5 +74,5 @@ func TestEachLevelHasAFormatOfItsOwn(t *testing.T) {
 	for level := release.First; level <= release.Current; level++ {
 		formats = append(formats, formatAt(level))
 	}
-	require.Equal(t, []uint32{3, 4, 5, 6, 7, 8, 9}, formats, "an older release must refuse an image before it meets a new record")
+	require.Equal(t, []uint32{3, 4, 5, 6, 7, 8, 9, 10}, formats, "an older release must refuse an image before it meets a new record")
 }
