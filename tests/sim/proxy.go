@@ -120,6 +120,7 @@ func (s *sidecar) do(event func()) {
 	for c := s.core.Changed(); c != nil; c = s.core.Changed() {
 		s.follow(c.Driver.(*application))
 	}
+	s.noteOvertaken()
 }
 
 // tick lets time pass, and ends the links of dead processes.

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 )
@@ -12,7 +13,8 @@ import (
 // An impatient application appends rising numbers to a list. After a timeout it closes its connection, and goes on at once with a new
 // one. It checks these rules:
 //
-//   - A write that it has given up never follows a later one, unless it had no number, as below level 0.6.
+//   - A write that it has given up never follows a later one, unless it had no number, as below level 0.6, or the proxy has
+//     counted it as overtaken.
 //   - A write that it has given up in a failure before the proxy has sent it never runs.
 //
 // A hasty one closes too soon to count as having given up. A write that it has left in a failure never follows a later, acknowledged one.
@@ -27,6 +29,9 @@ type impatience struct {
 	answered  map[int]bool // those that the application has got a reply to, and whether that is a success
 	unordered []int        // those without a session, and those of a hasty client that has left before the proxy knew of a failure
 	dropped   []int        // those that must never run
+
+	left      map[int]*proxy.Conn // the connection of each number that it has given up
+	overtaken int64               // the proxy's last count
 }
 
 func (m *impatience) isHasty() bool { return m.timeout < relay.GivesUpAfter }
@@ -54,6 +59,7 @@ func (s *sidecar) runImpatient() {
 func (a *application) giveUp(number int) {
 	s, m := a.s, a.s.impatience
 	s.w.mark("proxy: client gives up")
+	m.left[number] = a.conn
 	a.leave()
 	switch failing := !s.core.Members().Ready(); {
 	case m.isHasty() && failing:
@@ -70,7 +76,25 @@ func (a *application) giveUp(number int) {
 }
 
 func newImpatience(d dice) *impatience {
-	return &impatience{timeout: d.between(relay.GivesUpAfter, 2*relay.GivesUpAfter), sent: map[int]bool{}, answered: map[int]bool{}}
+	return &impatience{
+		timeout: d.between(relay.GivesUpAfter, 2*relay.GivesUpAfter),
+		sent:    map[int]bool{}, answered: map[int]bool{}, left: map[int]*proxy.Conn{},
+	}
+}
+
+// noteOvertaken takes the writes without an outcome out of the order, if the proxy has stopped waiting for some.
+func (s *sidecar) noteOvertaken() {
+	m, count := s.impatience, s.core.Status().Overtaken
+	if count == m.overtaken {
+		return
+	}
+	s.w.mark("proxy: ended connection overtaken")
+	m.overtaken = count
+	for number, conn := range m.left {
+		if !conn.Finished() {
+			m.unordered = append(m.unordered, number)
+		}
+	}
 }
 
 // noteSent notes a command that the proxy has passed to a link.

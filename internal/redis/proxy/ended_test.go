@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -61,8 +62,7 @@ func (s *script) leaves(write string) talk {
 // inOutage returns a working connection of a proxy whose members have just stopped being ready.
 func inOutage(t *testing.T) talk {
 	t.Helper()
-	c := seeded(t, "INCR k")
-	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	c := working(t)
 	c.s.setAll("no")
 	return c
 }
@@ -304,4 +304,117 @@ func TestALargeFirstCommandIsReadToItsEndInAnOutage(t *testing.T) {
 	s.setAll("no")
 	require.True(t, c.AdmitInput())
 	require.True(t, begin(seeded(t, "INCR k").s).AdmitInput(), "the group needs no login, and may have frozen unnoticed")
+}
+
+// working returns a connection whose first write has had its reply.
+func working(t *testing.T) talk {
+	t.Helper()
+	c := seeded(t, "INCR k")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR k", ":1")
+	return c
+}
+
+// meetsFullMembers lets each member refuse a link.
+func (c talk) meetsFullMembers() {
+	for range c.s.states {
+		c.answer("DISKV.RELAY .*", "-ERR max number of clients reached")
+		c.s.pass(proxy.ProbeInterval)
+	}
+}
+
+// givesUpALostWrite returns a connection whose write needs a revocation.
+func (s *script) givesUpALostWrite() talk {
+	c := talk{s.Open(), s}
+	c.say("INCR old")
+	c.greet()
+	c.answer("DISKV.OP.FRESH .* INCR old")
+	s.pass(time.Second)
+	c.cut()
+	c.Gone()
+	return c
+}
+
+func TestNobodyWaitsForAClientThatAllMembersRefuse(t *testing.T) {
+	worker := working(t)
+	s := worker.s
+	refused := s.leaves("INCR old")
+	refused.meetsFullMembers()
+	for range 3 {
+		s.leaves("INCR crowd")
+		s.pass(proxy.ProbeInterval)
+		worker.say("INCR new")
+		worker.answer("DISKV.OP.FRESH .* INCR new", ":1")
+	}
+	refused.greet()
+	refused.answer("DISKV.OP.FRESH .* INCR old")
+}
+
+func TestARevocationHoldsUpOthersOnlyForTheTimeOfAFailover(t *testing.T) {
+	for name, goOn := range map[string]func(talk){
+		"its link hangs": func(talk) {},
+		"it gets no reply": func(c talk) {
+			c.greet()
+			c.answer("DISKV.OP .* DISKV.REVOKE")
+		},
+		"the disk is full": func(c talk) {
+			c.greet()
+			c.answer("DISKV.OP .* DISKV.REVOKE", "-MISCONF the disk is full")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			worker := working(t)
+			s := worker.s
+			goOn(s.givesUpALostWrite())
+			worker.say("INCR new")
+			s.pass(time.Second)
+			worker.answer("")
+			s.pass(time.Second)
+			worker.answer("DISKV.OP.FRESH .* INCR new")
+		})
+	}
+}
+
+func TestACrowdWhoseLinksHangHoldsUpOthersOnce(t *testing.T) {
+	worker := working(t)
+	s := worker.s
+	for range 15 {
+		s.leaves("INCR crowd")
+		s.pass(proxy.ProbeInterval)
+	}
+	worker.say("INCR new")
+	worker.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestAFailoverKeepsTheOrderAfterTheMembersWereFull(t *testing.T) {
+	retry := working(t)
+	s := retry.s
+	refused := talk{s.Open(), s}
+	refused.say("GET k")
+	refused.meetsFullMembers()
+	s.setAll("no")
+	first := s.leaves("INCR old")
+	s.pass(3 * time.Second)
+	retry.say("INCR new")
+	s.setAll("yes")
+	s.pass(time.Second)
+	retry.answer("")
+	first.greet()
+	first.answer("DISKV.OP.FRESH .* INCR old", ":1")
+	retry.answer("DISKV.OP.FRESH .* INCR new")
+}
+
+func TestRoundsWithoutALinkLeaveTheirSessionsToOthers(t *testing.T) {
+	worker := working(t)
+	s := worker.s
+	for range 2 {
+		c := talk{s.Open(), s}
+		c.say(slices.Repeat([]string{"INCR old"}, 512)...)
+		c.greet()
+		c.answer("DISKV.OP .*")
+		c.cut()
+	}
+	worker.say("INCR new")
+	worker.answer("")
+	s.pass(2 * time.Second)
+	worker.answer("DISKV.OP.FRESH .* INCR new")
 }

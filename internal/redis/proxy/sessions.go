@@ -38,7 +38,7 @@ type session struct {
 	replyBytes int           // of the largest reply to those that have, which the group may hold
 	lost       bool          // one of them has ended with an open outcome
 	born       time.Duration // at or before its birth
-	waits      bool          // it is taken for a blocking pop
+	waits      bool          // it is taken for a blocking pop, or is exempt like one
 	receipt    *receipt      // its acknowledgement, while one is due
 }
 
@@ -53,7 +53,7 @@ type sessions struct {
 
 	idle    map[purpose][]*session // the last one is taken first
 	used    int                    // operations under way
-	waiting int                    // further ones, of blocking pops
+	waiting int                    // further ones, of blocking pops and other exempt sessions
 	starved []*Conn                // wait for a session, the first one first
 	served  *Conn                  // has just left that line; nil: none
 }
@@ -137,9 +137,25 @@ func (p *sessions) begin(s *session) (seq uint64) {
 
 // exempt lets a session in use count like that of a blocking pop, so that it may stay for long without starving other connections.
 func (p *sessions) exempt(s *session) {
-	p.uncount(s)
+	if s.waits {
+		return
+	}
 	s.waits = true
-	p.waiting++
+	p.used -= s.underWay
+	p.waiting += s.underWay
+}
+
+// yieldSessions exempts the sessions of a round that keeps others waiting although the group works. It may lack a link for its
+// revocations, or a client that reads its replies.
+func (c *Conn) yieldSessions() {
+	if len(c.sessions.starved) == 0 || c.members.workedSince(c.ending.sentAt) < maxHold {
+		return
+	}
+	for _, cmd := range c.queue {
+		if cmd.session != nil {
+			c.sessions.exempt(cmd.session)
+		}
+	}
 }
 
 // nextID derives the id of a new session.

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/host"
+	"diskv/server"
 	"diskv/tests/bubble"
 )
 
@@ -63,4 +64,20 @@ func TestTheEndOfALinkOvertakesItsUnsentBytes(t *testing.T) {
 	discardUnsent(link)
 	require.NoError(t, link.Close())
 	require.Eventually(t, host.SocketOf(member).HungUp, 10*time.Second, time.Millisecond)
+}
+
+func TestAClientThatFullMembersRefuseHoldsUpNobody(t *testing.T) {
+	virtual(t)
+	scenario(t, 1, func(r *rig, _ *app) {
+		worker := r.connect()
+		worker.check("INCR n", ":1")
+		for dial(r.t, r.Addrs[0]).do("PING") == "+PONG\r\n" {
+		}
+		refused := r.connect()
+		refused.send("SET page cached")
+		require.NoError(r.t, refused.conn.Close())
+		r.await("the end of its turn", func(s status) bool { return s.Overtaken == 1 })
+		worker.check("INCR n", ":2")
+		require.Zero(r.t, r.proxy.status().Refused)
+	}, func(o *server.Options) { o.MaxClients = 30 })
 }

@@ -70,6 +70,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		{"returned_jobs_total", "counter", now.Refunds, "Blocking pops whose elements went back because the worker had left."},
 		{"unknown_results_total", "counter", now.Unknown, "Commands that got UNKNOWNRESULT from the proxy."},
 		{"refused_commands_total", "counter", now.Refused, "Commands that the proxy has given up without executing them."},
+		{"overtaken_connections_total", "counter", now.Overtaken, "Closed connections whose unanswered writes may have run behind later ones."},
 		{"evicted_connections_total", "counter", now.Evicted, "Connections that were closed to free their memory."},
 		{"subscriber_gaps_total", "counter", now.Gaps, "Times at which a subscriber may have missed messages."},
 		{"unanswered_publishes_total", "counter", now.Unpublished, "PUBLISH commands whose member failed before the reply. Their messages may be lost."},
