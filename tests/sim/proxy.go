@@ -69,7 +69,11 @@ func (w *group) startProxy() {
 		patience = s.dice.between(w.load.timeout/2, 2*w.load.timeout)
 	}
 	returnAfter := s.dice.between(proxy.ProbeInterval, 5*time.Second)
-	s.core = proxy.New(proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience, ReturnAfter: returnAfter})
+	options := proxy.Options{Members: s.addresses(), Catalog: kv.ProxyCatalog(), Name: "sim", Patience: patience, ReturnAfter: returnAfter}
+	if d := w.newDice(910); d.chance(0.3) {
+		options.MaxBuffers = scarceBuffers
+	}
+	s.core = proxy.New(options)
 	s.impatience = newImpatience(s.dice)
 	if d := w.newDice(902); d.chance(0.3) {
 		s.impatience.timeout = d.between(relay.GivesUpAfter/16, relay.GivesUpAfter/2)
@@ -102,6 +106,9 @@ func (w *group) startProxy() {
 	}
 	if s.dice.chance(0.5) {
 		s.runHalfClosed()
+	}
+	if options.MaxBuffers == scarceBuffers {
+		s.runBrowser()
 	}
 }
 
@@ -289,13 +296,7 @@ func (s *sidecar) follow(a *application) {
 		a.reset()
 	} else if len(output) > 0 {
 		a.conn.Wrote(len(output))
-		for in := resp.NewReplyReader(bytes.NewReader(output), resp.ReplyOptions{Buffer: 256}); ; {
-			reply, err := in.ReadReply()
-			if err != nil {
-				break
-			}
-			a.receive(reply)
-		}
+		a.read(output)
 	}
 	if a.conn.Closed() && !a.closed {
 		a.end()

@@ -20,7 +20,7 @@ import (
 //   - Each job that was pushed reaches one worker once, or is in the queue at the end. Workers leave at any time.
 //   - An archivist loses no record (archives.go).
 //
-// proxy_impatient.go, proxy_standalone.go and proxy_subscribers.go have further ones.
+// proxy_impatient.go, proxy_standalone.go, proxy_streams.go and proxy_subscribers.go have further ones.
 
 // proxiedQueue is the list of their jobs.
 const proxiedQueue = "p-jobs"
@@ -37,6 +37,7 @@ type application struct {
 	subscriber *listener                 // nil: it is none
 	subscribed map[string]map[string]int // see [subscriptions.before]
 	checks     []func(resp.Value)        // for the next replies
+	partial    []byte                    // of the next one
 	next       func()                    // follows the last of them
 	failed     bool                      // it has got an error of the proxy
 	refused    bool                      // a member has refused a SELECT, perhaps that which restores its database
@@ -138,6 +139,9 @@ func (a *application) leave() {
 func (a *application) end() {
 	s := a.s
 	a.closed = true
+	if len(a.partial) > 0 {
+		a.loseStream()
+	}
 	closesAtGap := a.subscriber != nil && s.core.CloseOnGap
 	if !a.left && !closesAtGap && (!a.failed && !a.refused || len(a.checks) > 0) {
 		s.w.fail("the proxy closes a connection without a cause, or before %d replies", len(a.checks))

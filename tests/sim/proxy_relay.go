@@ -171,9 +171,7 @@ func (l *link) answer(replies []byte) {
 	}
 	l.arrival = max(l.arrival+1, s.w.now+s.w.net.clientDelay())
 	s.w.after(l.arrival-s.w.now, func() {
-		if !l.severed {
-			s.do(func() { l.app.conn.ReceiveLink(l.number, replies) })
-		}
+		l.deliverReplies(replies)
 		if cut {
 			l.sever()
 		}

@@ -103,7 +103,7 @@ func TestACallerThatReadsNoMessagesHoldsUpNoReadButIsClosed(t *testing.T) {
 	subscriber.say("SUBSCRIBE " + result)
 	s.read("GET " + result).answer("GET " + result)
 
-	subscriber.Wrote(len(subscriber.TakeOutput(nil)))
+	subscriber.reads()
 	subscriber.answer("SUBSCRIBE "+result, push("subscribe", result, "2"))
 	subscriber.hears(".*")
 	require.True(t, subscriber.Closed())

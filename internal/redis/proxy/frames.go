@@ -6,13 +6,14 @@ import (
 	"diskv/internal/redis/resp"
 )
 
-// The proxy passes replies on as they are. It only has to know where each one ends, so that a failure never leaves the application
+// The proxy passes replies on as they are. It only has to know where each one ends, so that a failure never leaves an open connection
 // with half of one.
 
 // scanner finds the end of a reply whose bytes arrive in parts. It looks at each line once.
 type scanner struct {
-	at   int // bytes of whole frames so far
-	open int // frames that are still missing; 0: no reply has begun
+	at    int // bytes of whole frames so far
+	open  int // frames that are still missing; 0: no reply has begun
+	least int // bytes up to the end of the last string that it has had to wait for
 }
 
 // scan returns the size of the reply with which b begins, or 0 if it is incomplete. b must then begin with the same bytes at the next call.
@@ -29,12 +30,14 @@ func (s *scanner) scan(b []byte) (size int, ok bool) {
 		}
 		payload, frames, ok := announced(b[s.at : end-2])
 		if !ok || payload > len(b)-end {
+			s.least = end + payload
 			return 0, ok
 		}
 		s.at = end + payload
 		s.open += frames - 1
 	}
-	size, s.at = s.at, 0
+	size = s.at
+	*s = scanner{}
 	return size, true
 }
 

@@ -2,7 +2,7 @@ package proxy
 
 import "time"
 
-// The proxy holds each command until its reply, and each reply until it is whole and the application has read it.
+// The proxy holds each command until its reply, and each reply until the application has read it. A large one passes in parts (streams.go).
 //
 // Many libraries send a whole pipeline before they read a reply. So the proxy leaves further replies at the member while many are
 // unread, and goes on reading commands (input.go).
@@ -10,7 +10,7 @@ import "time"
 // The end of a socket waits behind its unread bytes. So the proxy also goes on reading behind a blocking command, or it would give a
 // job to a worker that has left. If the limit stops that, the connection is closed when its job arrives, and the job returns.
 //
-// Above the limit it reads only for connections that hold little. A command or a reply may be larger than the limit, so one connection at
+// Above the limit it reads only for connections that hold little. A command, a message or the reply to a write may be larger than the limit, so one connection at
 // a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
 // progress, or keeps a turn for which another one waits. A blocked command would keep its turn for any time, so it gives way at once.
 //
@@ -221,8 +221,9 @@ func (c *Conn) mayHaveLeft(cmd *command) bool {
 }
 
 // AdmitReplies is [Conn.AdmitInput] for the link. A round with sessions goes on in a congestion, because other connections need these.
+// A stream never does.
 func (c *Conn) AdmitReplies() bool {
-	holdsSessions := c.link.phase != serving || c.sent > 0 && c.link.numbered
+	holdsSessions := c.link.phase != serving || c.sent > 0 && c.link.numbered && c.link.stream == nil
 	if c.congested() && !holdsSessions {
 		c.link.silence.paused = true
 		return false

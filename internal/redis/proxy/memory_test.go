@@ -15,9 +15,12 @@ func TestALateReplyGivesUpItsTurn(t *testing.T) {
 	s.pass(proxy.ProbeInterval)
 	begin := func(size int) talk {
 		c := talk{s.Open(), s}
-		c.say("GET k")
+		c.say("LPOP k")
 		c.greet()
-		c.answer("GET k", "$9000000", strings.Repeat("x", size))
+		if s.Status().Sessions == 0 {
+			c.seed("1")
+		}
+		c.answer("DISKV.OP.FRESH .* LPOP k", "$9000000", strings.Repeat("x", size))
 		return c
 	}
 	begin(1 << 20)

@@ -153,7 +153,15 @@ func (c talk) cut() {
 
 func (c talk) hears(want string) {
 	c.s.tb.Helper()
-	output := c.TakeOutput(nil)
+	require.Regexp(c.s.tb, "^"+want+"$", strings.TrimSpace(strings.ReplaceAll(c.reads(), "\r\n", " ")))
+}
+
+// reads takes all output.
+func (c talk) reads() string {
+	var output []byte
+	for piece := c.TakeOutput(nil); len(piece) > 0; piece = c.TakeOutput(nil) {
+		output = append(output, piece...)
+	}
 	c.Wrote(len(output))
-	require.Regexp(c.s.tb, "^"+want+"$", strings.TrimSpace(strings.ReplaceAll(string(output), "\r\n", " ")))
+	return string(output)
 }

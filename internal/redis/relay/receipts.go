@@ -31,6 +31,9 @@ const CannotHold = verdict.TryAgain + " the command was not executed, because re
 // refuses all later commands of the relay with it, until one has [Prefix.Resumes]. The proxy repeats the read without a number.
 const LongRead = verdict.TryAgain + " the read was not executed, because it is too long for the log: send it without a number"
 
+// MaxHeldReply is the size of the largest reply that the group holds for an operation.
+const MaxHeldReply = 32 << 20
+
 // TooLargeToHold is the error for a write that was undone, because the group can never hold its reply.
 const TooLargeToHold = "ERR the command was not executed, because its reply exceeds the 32 MiB that the group can keep for diskvd proxy, " +
 	"and a failover would lose it: take fewer elements at a time, or send this command directly to a member"

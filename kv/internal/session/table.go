@@ -14,6 +14,7 @@ import (
 	"math"
 
 	"diskv/internal/ordered"
+	"diskv/internal/redis/relay"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -48,7 +49,7 @@ const (
 	MaxReply = 64 << 10
 	// MaxPoppedReply replaces it in the sessions of members, and for a reply that may hold
 	// the only copy of an element.
-	MaxPoppedReply = MaxReplies / 2
+	MaxPoppedReply = relay.MaxHeldReply
 	// MaxReplies limits the total size of the remembered replies, in bytes.
 	// Small and held replies do not count.
 	MaxReplies = 64 << 20

@@ -55,6 +55,22 @@ func TestASlowReaderStallsNobody(t *testing.T) {
 
 		start = time.Now()
 		require.Greater(t, len(a.do("GET large")), 8_000_000)
+		require.Less(t, time.Since(start), time.Second)
+		require.Less(t, r.proxy.status().Buffers, int64(2<<20))
+		require.Zero(t, r.proxy.status().Evicted)
+	})
+}
+
+func TestASlowReaderOfAKeptReplyGivesWay(t *testing.T) {
+	virtual(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := rigFor(t, inproc.Start(t, 1), Options{MaxBuffers: 1 << 20})
+		a := r.connect()
+		a.check("SETRANGE one 8000000 x; SETRANGE two 8000000 x", ":8000001 :8000001")
+		r.readSlowly("GETDEL one")
+		start := time.Now()
+		require.Greater(t, len(a.do("GETDEL two")), 8_000_000)
 		require.Less(t, time.Since(start), 7*time.Second, "only one reply at a time may exceed the limit")
 		require.Regexp(t, "--max-buffers.* reads a large reply slowly", r.log.String())
 	})
