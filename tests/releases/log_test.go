@@ -23,6 +23,7 @@ var recorded = []struct {
 	{"0.4", []string{"single", "group", "cluster", "grown", "converted", "following", "values", "encrypted"}},
 	{"0.5", []string{"single", "group", "cluster", "grown", "converted", "following", "values", "encrypted"}},
 	{"0.6", []string{"single", "group", "cluster", "grown", "converted", "following", "values", "encrypted"}},
+	{"0.7", []string{"single", "group", "cluster", "grown", "converted", "following", "values", "encrypted"}},
 }
 
 func TestGoldenLogReplaysExactly(t *testing.T) {

@@ -65,6 +65,10 @@ var chapters = []workload{
 	{"call-off", recordCallOff},
 	{"moving-cache", recordMovingCache},
 	{"rounds", recordRounds},
+	{"logged-reads", recordLoggedReads},
+	{"owed-keys", recordOwedKeys},
+	{"scripts-in-use", recordScriptsInUse},
+	{"discarded-counts", recordDiscardedCounts},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.

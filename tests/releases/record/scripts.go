@@ -74,12 +74,13 @@ func recordFunctions(r *recorder) {
 	}
 }
 
+// callOf returns the EVALSHA of a script.
+func callOf(source string) string { return fmt.Sprintf("EVALSHA %x 0", sha1.Sum([]byte(source))) }
+
 // recordScriptMemory fills the shares of both kinds of scripts, and logs the prices of a transaction that alternates between scripts.
 func recordScriptMemory(r *recorder) {
 	const size = 50_000
-	evalSHA := func(number int) string {
-		return fmt.Sprintf("EVALSHA %x 0", sha1.Sum([]byte(paddedScript(number, size))))
-	}
+	evalSHA := func(number int) string { return callOf(paddedScript(number, size)) }
 	r.next.MemoryLimit = 4 << 20
 	for i := range 60 {
 		r.expect("$", "SCRIPT LOAD", paddedScript(i, size))
@@ -117,5 +118,38 @@ func recordAttempts(r *recorder) {
 	for _, seed := range []uint64{7, 7, 8} {
 		r.stamp.Counts = audience.Stamp{byte(audience.Refusable)}.WithSeed(seed)
 		r.expect("*2", "EVAL", "return {math.random(1000000), redis.call('randomkey')}", "0")
+	}
+}
+
+// recordScriptsInUse logs generated scripts that evict each other, but not one that is called in between.
+func recordScriptsInUse(r *recorder) {
+	const size = 50_000
+	r.next.MemoryLimit = 4 << 20
+	r.expect("$", "SCRIPT LOAD", "return 7")
+	r.expect(":8", "EVAL", "return 8", "0")
+	for i := range 100 {
+		r.expect("$", "SCRIPT LOAD", paddedScript(i, size))
+		r.expect(":", "EVAL", paddedScript(100+i, size), "0")
+		if i%4 == 0 {
+			r.expect(":7", callOf("return 7"))
+			r.expect(":8", callOf("return 8"))
+		}
+		if i%25 == 0 {
+			r.image()
+		}
+	}
+	r.expect("-NOSCRIPT", callOf(paddedScript(0, size)))
+	r.expect("-NOSCRIPT", callOf(paddedScript(100, size)))
+}
+
+// recordDiscardedCounts logs scripts that publish without the count of their channel. Only those that can see it are refused.
+func recordDiscardedCounts(r *recorder) {
+	const tell = "local function tell() return redis.call('publish', 'news', 'm') end "
+	r.stamp.Counts = audience.Stamp{byte(audience.Refusable)}
+	for _, body := range []string{"tell()", "local _ = tell()", "pcall(tell)", "coroutine.wrap(function() tell() end)()", "redis.pcall('spublish', 'news', 'm')"} {
+		r.expect("_", "EVAL", tell+body, "0")
+	}
+	for _, body := range []string{"return tell()", "if tell() > 0 then end", "local ok, n = pcall(tell) return n"} {
+		r.expect("-", "EVAL", tell+body, "0")
 	}
 }
