@@ -45,16 +45,23 @@ func TestMalformedMessagesAddNothingToTheFeed(t *testing.T) {
 	require.Empty(t, f.text())
 }
 
-func TestAnUpgradedGroupReplicatesPlainMessagesOnlyOnRequest(t *testing.T) {
+func TestAnUpgradeTurnsOnTheReplicationOfPlainMessages(t *testing.T) {
 	m := machineAt(t, release.Sixth)
 	m.startFeed()
 	require.False(t, m.store.ReplicatesMessages())
 	require.Contains(t, m.do(twoMessages), "feature level 0.7")
 
-	m.store.RaiseLevel(release.Current)
-	require.False(t, m.store.ReplicatesMessages())
-	m.mustDo("DISKV.SETTINGS replicate-publish yes")
+	m.store.RaiseLevel(release.ReplicatedMessages)
+	require.False(t, m.store.ReplicatesMessages(), "an old log replays as before")
+
+	m.store.RaiseLevel(release.MessagesAfterUpgrades)
 	require.True(t, m.store.ReplicatesMessages())
+	require.True(t, copyOf(t, m.store).ReplicatesMessages())
+
+	m.mustDo("DISKV.SETTINGS replicate-publish no")
+	require.False(t, copyOf(t, m.store).ReplicatesMessages(), "a restart is no rise")
+	m.store.RaiseLevel(release.MessagesAfterUpgrades + 1)
+	require.False(t, m.store.ReplicatesMessages(), "a later rise keeps the choice")
 }
 
 func TestAFrozenFeedTakesNoMessages(t *testing.T) {

@@ -37,6 +37,14 @@ func (g *groupSetup) changed(each *GroupSetting) bool {
 	return *each.field(&g.settings) != each.initial
 }
 
+// turnOnReplicatePublish gives an older group the default of new ones. A plain group cannot tell a chosen no from its former default.
+// The ledger of a cluster can. Its entry must stay, because groups rise at different moments, and learn of an edit before or after that.
+func (g *groupSetup) turnOnReplicatePublish() {
+	if _, chosen := g.ledger.Find(setup.Setting, "replicate-publish"); !chosen {
+		g.settings.ReplicatePublish = 1
+	}
+}
+
 // appendSettings appends the changed settings, each as name u32 + bytes, text of the value u32 + bytes.
 func (g *groupSetup) appendSettings(dst []byte) (_ []byte, count uint32) {
 	for _, each := range GroupSettings {

@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,6 +9,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/shard"
 )
 
 // upgradedGroup returns a group that shares its setup, after it has executed some commands at level 0.2.
@@ -139,6 +141,28 @@ func TestChangesOfANewLevelWaitForThatLevel(t *testing.T) {
 		b.store.RaiseLevel(release.Fourth)
 		b.learnSetup(a)
 		require.Equal(t, a.store.Setup(), b.store.Setup(), line)
+	}
+}
+
+func TestAClusterKeepsAChosenReplicatePublishThroughTheUpgrade(t *testing.T) {
+	setting := kv.GroupSettings[slices.IndexFunc(kv.GroupSettings, func(g *kv.GroupSetting) bool { return g.Name == "replicate-publish" })]
+	var groups []*machine
+	for id := range shard.GroupID(3) {
+		g := sharingGroup(t, id+1)
+		g.do("PING")
+		g.store.RaiseLevel(release.ReplicatedMessages)
+		groups = append(groups, g)
+	}
+	editor, early, late := groups[0], groups[1], groups[2]
+	editor.mustDo("DISKV.SETTINGS replicate-publish no")
+	early.learnSetup(editor)
+	for _, g := range groups {
+		g.store.RaiseLevel(release.MessagesAfterUpgrades)
+	}
+	require.EqualValues(t, 1, late.store.Setting(setting), "it knows of no choice")
+	late.learnSetup(editor)
+	for i, g := range groups {
+		require.Zero(t, g.store.Setting(setting), i)
 	}
 }
 

@@ -167,6 +167,9 @@ func (s *Store) RaiseLevel(l release.Level) {
 	if l >= release.Tombstones && !s.has(release.Tombstones) {
 		s.space.BeginTombstones()
 	}
+	if l >= release.MessagesAfterUpgrades && !s.has(release.MessagesAfterUpgrades) {
+		s.setup.turnOnReplicatePublish()
+	}
 	s.level = l
 	s.caches.reads.forget()
 	s.programs = s.programs.Reloaded(&s.scripting.engine, l)

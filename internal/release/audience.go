@@ -20,3 +20,6 @@ const DiscardedCounts = Seventh
 // ReplicatedMessages adds DISKV.MESSAGES, which brings a plain PUBLISH into the replication stream, and the setting replicate-publish,
 // which a new group turns on.
 const ReplicatedMessages = Seventh
+
+// MessagesAfterUpgrades turns replicate-publish on when a group rises to it.
+const MessagesAfterUpgrades = Eighth

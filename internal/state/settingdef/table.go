@@ -173,7 +173,7 @@ var Topics = []Topic{
 		{Name: "repl-backlog-ttl", Scope: Cluster, Unit: Seconds, Default: "3600",
 			Help: "time without a replica after which the replication stream ends; 0 means never"},
 		{Name: "replicate-publish", Scope: Cluster, Unit: Switch, Default: "yes", Former: "no",
-			Help: "send each plain PUBLISH to replicas and standbys, through the log; no in a group from before this setting"},
+			Help: "send each plain PUBLISH to replicas and standbys, through the log"},
 	}},
 	{"Sharding", []Setting{
 		{Name: "shardmasters", Flag: true, Scope: Start, Implied: "the group serves every shard",
