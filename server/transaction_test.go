@@ -512,3 +512,47 @@ func TestExecOfASubscriberIsDiscarded(t *testing.T) {
 		require.Contains(t, c.do("EXEC"), "-EXECABORT Transaction discarded because of: Can't execute 'exec'")
 	})
 }
+
+func TestExecRefusesAMessageBehindAChangeOfItsSubscription(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		for _, test := range []struct {
+			before, queued string
+			refused        bool
+		}{
+			{"PING", "SUBSCRIBE a b; PUBLISH b m", true},
+			{"PING", "PSUBSCRIBE n*; PUBLISH news m", true},
+			{"PING", "SUBSCRIBE a; EVAL return 0", true},
+			{"SUBSCRIBE a", "UNSUBSCRIBE a; PUBLISH a m", true},
+			{"SUBSCRIBE a", "UNSUBSCRIBE; PUBLISH a m", true},
+			{"PSUBSCRIBE n*", "PUNSUBSCRIBE; PUBLISH news m", true},
+			{"SSUBSCRIBE a", "SUNSUBSCRIBE a; SPUBLISH a m", true},
+			{"CONFIG SET notify-keyspace-events KEA", "SUBSCRIBE __keyspace@0__:k; SET k v", true},
+			{"CONFIG SET notify-keyspace-events KEA", "PSUBSCRIBE *:k; SET k v", true},
+			{"CONFIG SET notify-keyspace-events Em", "SUBSCRIBE __keyevent@0__:keymiss; GET k", true},
+
+			{"PING", "PUBLISH a m; SUBSCRIBE a", false},
+			{"PING", "SUBSCRIBE a; PSUBSCRIBE n*; PUBLISH b m; SPUBLISH a m; SET k v; EVAL_RO return 0", false},
+			{"PING", "SUBSCRIBE a; UNSUBSCRIBE a; PUBLISH a m", false},
+			{"PING", "UNSUBSCRIBE; PUBLISH a m; EVAL return 0", false},
+			{"PING", "SSUBSCRIBE a; SPUBLISH a m", false},
+			{"PING", "PSUBSCRIBE *; SET k v", false},
+			{"SUBSCRIBE a", "SUBSCRIBE a; PUBLISH a m", false},
+			{"CONFIG SET notify-keyspace-events KEA", "SUBSCRIBE a; PSUBSCRIBE n*; SET k v", false},
+			{"CONFIG SET notify-keyspace-events KEA", "SUBSCRIBE __keyspace@0__:k; GET k; PUBLISH b m", false},
+		} {
+			admin, c := g.dial(0), g.dial(0)
+			admin.do("DEL ran")
+			require.Equal(t, "OK", admin.args("CONFIG", "SET", "notify-keyspace-events", ""))
+			c.do("HELLO 3")
+			c.do(test.before)
+			c.pipeline(strings.Split("MULTI; SET ran 1; "+test.queued, "; ")...)
+			reply := c.do("EXEC")
+			require.Equal(t, test.refused, strings.HasPrefix(reply, "-EXECABORT"), "%s: %s", test.queued, reply)
+			require.Equal(t, test.refused, strings.Contains(reply, "before MULTI"), test.queued)
+			require.Equal(t, test.refused, admin.do("EXISTS ran") == "0", test.queued)
+			c.Close()
+		}
+	})
+}

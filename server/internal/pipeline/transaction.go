@@ -47,6 +47,7 @@ func (p *Pipeline) noteQueued(cmd *command.Command) {
 	has.Growth = has.Growth || p.grows(cmd)
 	has.Script = has.Script || cmd.Spec.RunsScript()
 	has.ScriptFlush = has.ScriptFlush || flushesScripts(cmd.Args)
+	has.Subscription = has.Subscription || changesSubscriptions(cmd)
 	if cmd.Handler == "" {
 		p.log.logSizes(cmd.Args, noReply, cmd.Shown)
 	}
@@ -145,9 +146,15 @@ func (p *Pipeline) Exec() {
 	err := p.loadTransaction()
 	tx := p.session.Tx
 	p.session.EndTransaction()
+	var refusal string
 	if err != nil {
+		refusal = session.ErrDiscarded + "IOERR " + err.Error()
+	} else if tx.Has.Subscription && !tx.Failed {
+		refusal = p.refuseLateSubscription(&tx)
+	}
+	if refusal != "" {
 		p.executor.finishBatch()
-		p.replies.Fail(session.ErrDiscarded + "IOERR " + err.Error())
+		p.replies.Fail(refusal)
 		return
 	}
 	if !tx.Failed {

@@ -41,7 +41,7 @@ type Transaction struct {
 
 // Contents tells which kinds of commands a queue has, so that EXEC rarely needs a look at each one.
 type Contents struct {
-	Write, Growth, Script, ScriptFlush bool
+	Write, Growth, Script, ScriptFlush, Subscription bool
 }
 
 type databaseKey struct {
