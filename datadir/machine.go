@@ -28,6 +28,7 @@ var (
 	_ replica.Digester      = Store{}
 	_ replica.Dropping      = Store{}
 	_ replica.Evicting      = Store{}
+	_ replica.Leaping       = Store{}
 	_ replica.Leasing       = Store{}
 	_ replica.Levelled      = Store{}
 	_ replica.Levelled      = Configs{}

@@ -156,12 +156,16 @@ func FileHeader(member replica.Identity, state *replica.SnapshotTask) snapshot.H
 	return snapshot.Header{
 		Cluster: uint64(member.Cluster), Group: uint64(member.Group), Slot: uint64(h.Slot), Config: state.Image.(image).Config(),
 		LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: uint16(h.Level), StateDigest: h.Digest,
+		PeakDate: h.PeakDate, PeakOffset: h.PeakOffset,
 	}
 }
 
 // ReplicaHeader converts the header of a snapshot file.
 func ReplicaHeader(h snapshot.Header) replica.SnapshotHeader {
-	return replica.SnapshotHeader{Slot: paxos.Slot(h.Slot), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: release.Level(h.Level), Digest: h.StateDigest}
+	return replica.SnapshotHeader{
+		Slot: paxos.Slot(h.Slot), LogTime: h.LogTime, WallOffset: h.WallOffset, State: h.State, Level: release.Level(h.Level), Digest: h.StateDigest,
+		PeakDate: h.PeakDate, PeakOffset: h.PeakOffset,
+	}
 }
 
 // noteSnapshot records a durable snapshot with its value files. The size in the result is that of their transfer.

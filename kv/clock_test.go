@@ -59,3 +59,17 @@ func TestGroupsOfAClusterShareSessionTime(t *testing.T) {
 	b.sleep(kv.SessionLifetime)
 	require.Contains(t, b.do(once(id, 4, "foo", "INCR foo")), "-SESSIONEXPIRED")
 }
+
+func TestLeapEndsKeysAndNoSession(t *testing.T) {
+	m := newMachine(t)
+	id := kv.NewSessionID(m.now, 7)
+	m.expect("SET token secret EX 600", "+OK")
+	require.Equal(t, ":1\r\n", m.do(once(id, 1, "n", "INCR n")))
+	m.store.Leap(2 * time.Hour)
+	m.sleep(2 * time.Hour)
+	require.Equal(t, ":1\r\n", m.do(once(id, 1, "n", "INCR n")), "the retry of a write in flight")
+	require.Equal(t, ":2\r\n", m.do(once(id, 2, "n", "INCR n")))
+	m.expect("EXISTS token", ":0")
+	m.sleep(kv.SessionLifetime)
+	require.Contains(t, m.do(once(id, 2, "n", "INCR n")), "-SESSIONEXPIRED")
+}

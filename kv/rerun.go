@@ -183,6 +183,9 @@ func playStep(s *Store, step cold.Step) error {
 	}
 	if step.Batch != nil {
 		b = *step.Batch
+		if b.Leap != 0 {
+			s.Leap(b.Leap)
+		}
 		s.SetWallOffset(b.WallOffset)
 		s.LimitMemory(b.MemoryLimit)
 		s.LimitWorkingMemory(b.WorkingMemory)

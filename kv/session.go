@@ -3,6 +3,7 @@ package kv
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/relay"
@@ -50,6 +51,13 @@ func (s *Store) Sessions() int { return s.sessions.Len() }
 // SessionTime converts a log time to session time, in ns. Sessions expire in session time, which continues
 // when a shard moves.
 func (s *Store) SessionTime(logTime int64) int64 { return logTime + s.sessions.Offset()*nanosPerMilli }
+
+// Leap keeps session time from following a leap of log time, which the next [Store.Begin] makes. The clients of sessions count on monotonic
+// clocks, and so do the other groups of a cluster. A write in flight thus keeps its session, and a retry gets its reply.
+func (s *Store) Leap(by time.Duration) {
+	s.sessions.SetOffset(s.sessions.Offset() - by.Milliseconds())
+	s.space.ResetDue(s.sessions.NextEnd())
+}
 
 // applyOnce executes an operation of a session unless it was executed before. The group remembers it only
 // if no check refused it, or if a member's session got a refusal that depends on the state.

@@ -12,7 +12,7 @@ import (
 type Clock struct {
 	Wall  int64 // wall clock
 	Log   int64 // the member's estimate of log time
-	Date  int64 // the group's wall time at that log time, as far as the member knows
+	Date  int64 // the group's wall time at that log time, as far as the member knows, as if no clock had been set back
 	Basis ClockBasis
 	Term  Ballot // term of the leader that set Told
 	Told  int64  // the last log time set by a leader that the member knows; Log continues it

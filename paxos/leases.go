@@ -49,6 +49,9 @@ func (c *Core) ReadLease() (l ReadLease, ok bool) {
 	return l, c.now < l.Until
 }
 
+// Lent reports whether a follower may have a lease from this leader.
+func (c *Core) Lent() bool { return c.lead.grantor.Lent() }
+
 // WantLease makes this member keep a lease for a while, if it can get one.
 func (c *Core) WantLease() {
 	if c.role == Leader {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
@@ -19,9 +20,10 @@ const (
 	firstBatchVersion  = 1
 	batchVersion       = 2 // adds the working memory, and needs feature level 0.2
 	framedBatchVersion = 3 // may hold an [origin.Pipeline]; see [release.FramedPipelines]
+	leapBatchVersion   = 4 // adds a leap of log time, and holds no pipeline; see [release.DateLeaps]
 )
 
-// batchHeaderBytes is the largest length of a batch without its commands.
+// batchHeaderBytes is the largest length of a batch without its commands and its leap.
 const batchHeaderBytes = 1 + 9 + 8 + 8 + 8 + 8 + 4
 
 // Batch is the value of an entry of kind paxos.KindBatch: commands, the
@@ -33,6 +35,8 @@ type Batch struct {
 	Time   int64 // log time, ns
 	// WallOffset is wall time minus log time, in ns.
 	WallOffset int64
+	// Leap is the part of Time that has passed only by the wall clocks, as while the machines slept. It is 0 in most batches.
+	Leap time.Duration
 	// MemoryLimit limits the state for these commands, in bytes; 0 means no
 	// limit.
 	MemoryLimit int64
@@ -52,12 +56,15 @@ func (b *Batch) WallTime() int64 { return b.Time + b.WallOffset }
 // appendBatch appends the encoding of b:
 //
 //	version u8 | origin ballot | time i64 | wall offset i64 | memory limit i64 |
-//	from version 2 on: working memory i64 | count u32 | commands: length u32, bytes
+//	from version 2 on: working memory i64 | in version 4: leap i64 | count u32 | commands: length u32, bytes
 func appendBatch(dst []byte, b Batch) []byte {
 	version := byte(batchVersion)
-	if b.framed {
+	switch {
+	case b.framed:
 		version = framedBatchVersion
-	} else if b.WorkingMemory == 0 {
+	case b.Leap != 0:
+		version = leapBatchVersion
+	case b.WorkingMemory == 0:
 		version = firstBatchVersion
 	}
 	dst = append(dst, version)
@@ -67,6 +74,9 @@ func appendBatch(dst []byte, b Batch) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(b.MemoryLimit))
 	if version >= batchVersion {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(b.WorkingMemory))
+	}
+	if version == leapBatchVersion {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(b.Leap))
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b.Commands)))
 	for _, c := range b.Commands {
@@ -168,15 +178,21 @@ func checkBatch(value []byte) error {
 // openBatch reads the fields before the commands, and the number of these. Damage stays in r.
 func openBatch(r *wire.Reader) (Batch, int, error) {
 	version := r.Uint8()
-	if r.Err() == nil && (version < firstBatchVersion || version > framedBatchVersion) {
-		return Batch{}, 0, release.Unreadable("batch of version", version, framedBatchVersion)
+	if r.Err() == nil && (version < firstBatchVersion || version > leapBatchVersion) {
+		return Batch{}, 0, release.Unreadable("batch of version", version, leapBatchVersion)
 	}
 	b := readBatchHead(r)
 	b.framed = version == framedBatchVersion
 	if version >= batchVersion {
 		b.WorkingMemory = r.Int64()
-		if b.WorkingMemory < 0 || b.WorkingMemory == 0 && !b.framed {
+		if b.WorkingMemory < 0 || b.WorkingMemory == 0 && version == batchVersion {
 			r.Fail(fmt.Errorf("%w: working memory of %d bytes", wire.ErrBadValue, b.WorkingMemory))
+		}
+	}
+	if version == leapBatchVersion {
+		b.Leap = time.Duration(r.Int64())
+		if b.Leap <= 0 {
+			r.Fail(fmt.Errorf("%w: leap of %v", wire.ErrBadValue, b.Leap))
 		}
 	}
 	return b, r.Count(4), nil

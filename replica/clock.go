@@ -3,6 +3,7 @@ package replica
 import (
 	"time"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"
 )
@@ -13,6 +14,9 @@ import (
 
 // EventWallClocks is the text of the event that wall clocks have advanced log time.
 const EventWallClocks = "members were down together, by their wall clocks"
+
+// EventLeap is the text of the event that a leader has proposed a leap of log time.
+const EventLeap = "the date of a majority has jumped forward, so that time has passed"
 
 // LeaderTime returns the estimate of log time, in ns, and whether this replica
 // leads. Only a leader's estimate is meaningful.
@@ -36,11 +40,58 @@ func (r *Replica) stampPromises(messages []paxos.Envelope) {
 	}
 }
 
+// watchClock looks for a jump of this member's wall clock.
+func (r *Replica) watchClock() {
+	if r.clock.Watch(logclock.Reading(r.now), r.leading) {
+		r.reports.sendAt = r.now.Mono
+	}
+}
+
+// hearClock takes the clock of another member.
+func (r *Replica) hearClock(from paxos.ReplicaID, c paxos.Clock) {
+	if r.clock.Hear(r.now.Mono, from, c, r.leading) {
+		r.reports.sendAt = r.now.Mono
+	}
+}
+
+// reviewTime ends a leader's doubt about its time, or proposes the leap that will.
+//
+// The leap waits until all slots are applied, because one of them may have counted the same time. It also waits for the end of the
+// followers' leases, whose bound on log time it would break.
+func (r *Replica) reviewTime() {
+	behind := r.core.Applied() < r.core.Last()
+	isNew := r.clock.Applied() == 0 && !behind // the first batch takes the date as it is
+	if isNew || r.levels.group < release.DateLeaps || r.machine.leaping == nil {
+		r.clock.EndDoubt()
+		return
+	}
+	if r.core.Applied() < r.leapSlot {
+		return
+	}
+	leap := r.clock.Review(logclock.Reading(r.now), r.id.Index, r.Members().Voters)
+	if leap == 0 || behind || r.core.Lent() {
+		return
+	}
+	b := r.nextBatch(nil)
+	b.Time, b.WallOffset = r.clock.Leap(r.now.Mono, leap)
+	b.Leap = leap
+	if slot, ok := r.core.Propose(paxos.KindBatch, appendBatch(nil, b)); ok {
+		r.leapSlot = slot
+		r.out.event(EventLeap, "time", leap.String())
+	}
+}
+
+// restoreClock takes the times of a snapshot.
+func (r *Replica) restoreClock(h SnapshotHeader) {
+	r.clock.Restore(h.LogTime, h.WallOffset, logclock.Peak{Date: h.PeakDate, Offset: h.PeakOffset})
+	r.machine.SetWallOffset(h.WallOffset)
+}
+
 // tickClock makes a leader log a changed offset. It also warns of a wrong wall
 // clock.
 func (r *Replica) tickClock() {
 	now := logclock.Reading(r.now)
-	if r.leading && r.clock.NextOffset(now) != r.clock.Offset() {
+	if r.leading && r.clock.Outdated(now) {
 		r.AdvanceTime()
 	}
 	switch ahead, wrong, changed := r.clock.CheckWall(now); {

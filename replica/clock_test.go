@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica/internal/logclock"
 )
@@ -22,8 +23,8 @@ const (
 const latency = 200 * time.Millisecond
 
 // Log time advances as time passes, whoever leads and whatever the members'
-// wall clocks show.
-func TestWallClocksNeverMoveLogTime(t *testing.T) {
+// wall clocks show. Only a jump of a majority to a new date adds time, and only once.
+func TestLogTimeContinuesWhateverTheWallClocks(t *testing.T) {
 	for _, jump := range []time.Duration{hour, -hour, 73 * year, -50 * year} {
 		for _, all := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%v, all members %v", jump, all), func(t *testing.T) {
@@ -31,17 +32,25 @@ func TestWallClocksNeverMoveLogTime(t *testing.T) {
 				g.set("set a first")
 				start, base := g.leader().r.clock.Applied(), g.now
 				led := map[paxos.ReplicaID]bool{}
+				var leapt time.Duration
 				for round := range 8 {
 					lead := g.leader()
 					led[lead.index] = true
+					ahead := 0
 					for _, m := range g.members {
 						if all || m == lead {
 							m.wall = int64(jump) * int64(round%2)
 						}
+						if m.wall == int64(hour) {
+							ahead++
+						}
+					}
+					if ahead >= 2 {
+						leapt = hour
 					}
 					g.run(500 * time.Millisecond)
 					g.set(fmt.Sprintf("set a %d", round))
-					passed := time.Duration(lead.r.clock.Applied() - start)
+					passed := time.Duration(lead.r.clock.Applied()-start) - leapt
 					require.LessOrEqual(t, passed, g.now-base, "a time to live ends early")
 					require.Greater(t, passed, g.now-base-time.Duration(round+1)*latency)
 					g.isolate(lead)
@@ -126,9 +135,14 @@ func TestTimeWhileAllAreDown(t *testing.T) {
 	}
 }
 
-// No wall clock matters as long as one member runs, even without any writes.
+// As long as one member runs, a restart adds no time, even without any writes. The new date of a majority counts once.
 func TestRestartsOneByOne(t *testing.T) {
-	g := formed(t, 3, Options{})
+	t.Run("without leaps", func(t *testing.T) { restartOneByOne(t, formedAt(t, 3, release.DateLeaps-1), 0) })
+	t.Run("with leaps", func(t *testing.T) { restartOneByOne(t, formed(t, 3, Options{}), hour) })
+}
+
+func restartOneByOne(t *testing.T, g *rig, leap time.Duration) {
+	t.Helper()
 	g.set("set a 1")
 	start, base := g.leader().r.clock.Applied(), g.now
 	for _, m := range g.members {
@@ -139,7 +153,7 @@ func TestRestartsOneByOne(t *testing.T) {
 		g.run(3 * time.Second)
 	}
 	g.set("set b 1")
-	passed := time.Duration(g.leader().r.clock.Applied() - start)
+	passed := time.Duration(g.leader().r.clock.Applied()-start) - leap
 	require.LessOrEqual(t, passed, g.now-base)
 	require.Greater(t, passed, g.now-base-time.Second)
 }

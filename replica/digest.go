@@ -277,8 +277,7 @@ func (r *Replica) replaceState(loaded *LoadedSnapshot) {
 		entries = entries[1:]
 	}
 	r.replaceMachine(loaded.Machine)
-	r.clock.Restore(loaded.Header.LogTime, loaded.Header.WallOffset)
-	r.machine.SetWallOffset(r.clock.Offset())
+	r.restoreClock(loaded.Header)
 	r.digests = digests{chain: loaded.Header.Digest, retryAt: r.now.Mono + reloadPause}
 	r.exec, r.receipts = execution{redo: entries}, receipts{}
 }

@@ -237,9 +237,9 @@ func TestBatchGolden(t *testing.T) {
 	}
 	_, err = ReadBatch(append(want, 0))
 	require.ErrorIs(t, err, wire.ErrTrailing)
-	want[0] = 4
+	want[0] = 5
 	_, err = ReadBatch(want)
-	require.ErrorContains(t, err, "batch of version 4")
+	require.ErrorContains(t, err, "batch of version 5")
 	// A count beyond the input causes no allocation.
 	_, err = ReadBatch(append(appendBatch(nil, Batch{})[:34], 0xff, 0xff, 0xff, 0xff))
 	require.ErrorIs(t, err, wire.ErrShort)
@@ -262,6 +262,27 @@ func TestBatchWithWorkingMemoryGolden(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, b, back)
 	want[34] = 0
+	_, err = ReadBatch(want)
+	require.ErrorIs(t, err, wire.ErrBadValue)
+}
+
+func TestBatchWithLeapGolden(t *testing.T) {
+	b := Batch{Origin: paxos.Ballot{Round: 3, Replica: 2}, Time: 1, WallOffset: 2, MemoryLimit: 3, WorkingMemory: 4, Leap: 5, Commands: [][]byte{}}
+	want := golden.Hex(`
+		04                  // version
+		0300000000000000 02 // origin
+		0100000000000000    // time
+		0200000000000000    // wall offset
+		0300000000000000    // memory limit
+		0400000000000000    // working memory
+		0500000000000000    // leap
+		00000000            // commands
+	`)
+	require.Equal(t, want, appendBatch(nil, b))
+	back, err := ReadBatch(want)
+	require.NoError(t, err)
+	require.Equal(t, b, back)
+	want[42] = 0
 	_, err = ReadBatch(want)
 	require.ErrorIs(t, err, wire.ErrBadValue)
 }
@@ -314,6 +335,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	f.Add(appendBatch(nil, Batch{}))
 	f.Add(appendBatch(nil, Batch{WorkingMemory: 1}))
 	f.Add(appendBatch(nil, Batch{Origin: paxos.Ballot{Round: 1, Replica: 6}, Time: 5, Commands: [][]byte{[]byte("a"), {}, []byte("bcd")}}))
+	f.Add(appendBatch(nil, Batch{WorkingMemory: 1, Leap: 2}))
 	f.Add(goldenFramedBatch)
 	f.Fuzz(func(t *testing.T, in []byte) {
 		unpacked, err := ReadBatch(in)

@@ -56,7 +56,11 @@ func (r *Replica) Doubted() (s paxos.Slot) {
 
 // headerAt describes the machine, which has just applied a slot. It omits the hard state.
 func (r *Replica) headerAt(s paxos.Slot) SnapshotHeader {
-	return SnapshotHeader{Slot: s, LogTime: r.clock.Applied(), WallOffset: r.clock.Offset(), Level: r.levels.group, Digest: r.digests.chain}
+	h := SnapshotHeader{Slot: s, LogTime: r.clock.Applied(), WallOffset: r.clock.Offset(), Level: r.levels.group, Digest: r.digests.chain}
+	if peak := r.clock.Peak(); h.Level >= release.DateLeaps {
+		h.PeakDate, h.PeakOffset = peak.Date, peak.Offset
+	}
+	return h
 }
 
 // snapshotTask returns the present state, which must be that of a whole slot.
@@ -99,11 +103,10 @@ func NewPlayer(m StateMachine, h SnapshotHeader) (*Player, error) {
 	r.connectParts()
 	r.SetAddresses(nil)
 	r.digests.chain = h.Digest
-	r.clock.Restore(h.LogTime, h.WallOffset)
+	r.restoreClock(h)
 	if h.Slot == 0 {
 		r.digests.chain = firstDigest
 	}
-	m.SetWallOffset(h.WallOffset)
 	return p, r.levels.set(max(h.Level, release.Initial))
 }
 

@@ -127,8 +127,9 @@ func (r *Replica) install(in transfer.Offer, loaded *LoadedSnapshot, h paxos.Har
 		}
 		r.replaceMachine(loaded.Machine)
 		r.digests = digests{chain: loaded.Header.Digest, retryAt: retryAt}
-		r.clock.Restore(max(r.clock.Applied(), loaded.Header.LogTime), loaded.Header.WallOffset)
-		r.machine.SetWallOffset(r.clock.Offset())
+		times := loaded.Header
+		times.LogTime = max(times.LogTime, r.clock.Applied())
+		r.restoreClock(times)
 		r.exec, r.receipts = execution{}, receipts{}
 		r.out.event("snapshot installed", "slot", info.Slot, "bytes", info.Size)
 		r.snapshots.applied(info.Slot)

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
@@ -53,6 +54,12 @@ type Digester interface {
 type Levelled interface {
 	// RaiseLevel is called before Begin, for each slot with a level entry.
 	RaiseLevel(l release.Level)
+}
+
+// Leaping is a state machine with deadlines, whose log time leaps when the date of a majority jumps forward.
+type Leaping interface {
+	// Leap is called before the Begin of a batch whose log time has leapt.
+	Leap(by time.Duration)
 }
 
 // Convertible is a state machine that can turn from a plain into a sharded one. Its group keeps the
@@ -196,6 +203,7 @@ type machine struct {
 	digester    Digester
 	dropping    Dropping
 	evicting    Evicting
+	leaping     Leaping
 	leasing     Leasing
 	refusing    Refusing
 	levelled    Levelled
@@ -223,6 +231,7 @@ func resolve(s StateMachine) machine {
 	m.digester, _ = s.(Digester)
 	m.dropping, _ = s.(Dropping)
 	m.evicting, _ = s.(Evicting)
+	m.leaping, _ = s.(Leaping)
 	m.leasing, _ = s.(Leasing)
 	m.refusing, _ = s.(Refusing)
 	m.levelled, _ = s.(Levelled)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/zeebo/xxh3"
 )
@@ -24,11 +25,12 @@ type testMachine struct {
 	logTime  int64
 	commands int
 	items    map[string]testItem
-	times    []int64 // log time of every batch
-	limit    int64   // of the last batch
-	working  int64   // memory of each command
-	offset   int64   // of wall time
-	cost     int64   // work of each command and query
+	times    []int64       // log time of every batch
+	limit    int64         // of the last batch
+	working  int64         // memory of each command
+	offset   int64         // of wall time
+	leapt    time.Duration // the sum of all leaps
+	cost     int64         // work of each command and query
 	work     int64
 
 	massSlot            uint64
@@ -56,6 +58,8 @@ func (m *testMachine) Begin(slot uint64, logTime int64) {
 }
 
 func (m *testMachine) SetWallOffset(ns int64) { m.offset = ns }
+
+func (m *testMachine) Leap(by time.Duration) { m.leapt += by }
 
 func (m *testMachine) Apply(dst, command []byte) []byte {
 	f := wordsOf(command)

@@ -229,6 +229,8 @@ type SnapshotHeader struct {
 	Digest  uint64        // running digest of the members' comparison; 0: not known
 	// WallOffset is wall time minus log time at Slot, in ns.
 	WallOffset int64
+	// PeakDate is the highest date of a group whose clocks were set back since, and PeakOffset its WallOffset. Otherwise both are 0.
+	PeakDate, PeakOffset int64
 }
 
 // SnapshotTask requests a snapshot.

@@ -242,12 +242,16 @@ func (r *Replica) proposeAtOnce(cmds [][]byte) (paxos.Slot, bool) {
 	for _, c := range cmds {
 		size += 4 + len(c)
 	}
-	b := Batch{
+	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), r.nextBatch(cmds)))
+}
+
+// nextBatch returns a batch with the leader's time and limits.
+func (r *Replica) nextBatch(cmds [][]byte) Batch {
+	return Batch{
 		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.clock.NextOffset(logclock.Reading(r.now)),
 		MemoryLimit: r.memory.nextBatchLimit(r.Members()), WorkingMemory: r.workingMemory(), Commands: cmds,
 		framed: r.machine.numbering != nil && slices.ContainsFunc(cmds, isPipeline),
 	}
-	return r.core.Propose(paxos.KindBatch, appendBatch(make([]byte, 0, size), b))
 }
 
 func isPipeline(frame []byte) bool {

@@ -77,7 +77,7 @@ func (r *Replica) confirmByLease(q *query) ReadPath {
 // lending returns the facts of a leader about leases.
 func (r *Replica) lending() paxos.Lending {
 	settled := r.reads.leased.settle(r.intake.dispatcher, r.core.Applied(), r.core.Held(r.id.Index))
-	return paxos.Lending{On: r.machine.localReads() && !r.suspect(), Settled: settled, Time: r.time(), EarlyReads: r.reads.cold.overtaking}
+	return paxos.Lending{On: r.machine.localReads() && !r.suspect() && !r.clock.Doubts(), Settled: settled, Time: r.time(), EarlyReads: r.reads.cold.overtaking}
 }
 
 // RetireLease prepares the end of the process: it gives up its read lease for good, so that no write waits for it.
@@ -140,6 +140,9 @@ func (r *Replica) onReadRequest(e paxos.Envelope, m paxos.ReadRequest) {
 // A read must not show an element that belongs to a blocked client. So while attempts are due,
 // the index is a mark that follows them in the log. A mark also advances log time.
 func (r *Replica) answerReadIndexRequests() {
+	if r.clock.Doubts() {
+		return
+	}
 	l := &r.reads.leader
 	var waiters, due bool
 	if d := r.intake.dispatcher; d != nil && len(l.confirmed) > 0 {
@@ -287,7 +290,7 @@ func (r *Replica) askMachine(dst []byte, q *query) (reply []byte, long LongRead,
 // proposeTime proposes an empty batch if one is needed, so that log time
 // catches up with the leader's clock. It reports whether it proposed one.
 func (r *Replica) proposeTime() bool {
-	if !r.reads.timeEntry.wanted || !r.leading || r.Founding() {
+	if !r.reads.timeEntry.wanted || !r.leading || r.Founding() || r.clock.Doubts() {
 		return false
 	}
 	slot, ok := r.proposeBatch(nil)

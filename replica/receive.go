@@ -80,7 +80,7 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			r.core.LoseDisk(why)
 		}
 	case paxos.Report:
-		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
+		r.hearClock(e.From, m.Clock)
 		r.reports.of[e.From] = heardReport{Report: m, reportTime: reportedAt(r.now.Mono)}
 		if r.leading {
 			r.reports.spareDisks(r.now.Mono, r.core, r.Members(), r.id.Index)
@@ -137,7 +137,7 @@ func (r *Replica) step(e paxos.Envelope) {
 		if !r.readable(e, m.Entries) {
 			return
 		}
-		r.clock.Hear(r.now.Mono, e.From, m.Clock, r.leading)
+		r.hearClock(e.From, m.Clock)
 	case paxos.Accept:
 		r.discardPermit.notice(r.now.Mono, r.id.Index, m.Entries)
 		if r.discardPermit.abstains(r.now.Mono) {

@@ -90,6 +90,7 @@ type Replica struct {
 	memory        memory
 	digests       digests
 	clock         logclock.Clock
+	leapSlot      paxos.Slot // of the last leap of log time that this member has proposed in its present term
 
 	// The way of a request.
 	applyLag        applyLag
@@ -242,8 +243,7 @@ func (r *Replica) newCore(snapshot SnapshotHeader, state paxos.HardState) {
 	if snapshot.Slot != 0 {
 		r.core.RestoreSnapshot(snapshot.Slot, state)
 		r.digests.chain = snapshot.Digest
-		r.clock.Restore(snapshot.LogTime, snapshot.WallOffset)
-		r.machine.SetWallOffset(r.clock.Offset())
+		r.restoreClock(snapshot)
 	}
 }
 
@@ -392,6 +392,7 @@ func (r *Replica) updateRole() {
 		r.measurePace()
 	} else {
 		r.clock.StepDown(r.now.Mono, r.id.Index)
+		r.leapSlot = 0
 		r.intake.stepDown()
 		r.proposals.stepDown()
 		r.values.gate.reset(r.values.fetcher)
@@ -459,9 +460,14 @@ func (r *Replica) turn() error {
 	if !r.leading {
 		r.reads.askLeader(r.now.Mono, r.opts.probeInterval(), r.core, r.rand)
 	}
-	r.proposeQueue()
-	if id, ok := r.reads.leader.confirmGathered(); ok {
-		r.core.Read(id)
+	if r.clock.Doubts() {
+		r.reviewTime()
+	}
+	if !r.clock.Doubts() {
+		r.proposeQueue()
+		if id, ok := r.reads.leader.confirmGathered(); ok {
+			r.core.Read(id)
+		}
 	}
 	for {
 		if r.leading {

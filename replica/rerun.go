@@ -67,7 +67,8 @@ func (l *stepReader) stepOf(e paxos.Entry) (step cold.Step, err error) {
 	}
 	b, err := l.batches.read(e.Value)
 	step.Batch = &cold.Batch{
-		Time: b.Time, WallOffset: b.WallOffset, MemoryLimit: b.MemoryLimit, WorkingMemory: cmp.Or(b.WorkingMemory, sizing.MinWorking), Commands: b.Commands,
+		Time: b.Time, WallOffset: b.WallOffset, Leap: b.Leap,
+		MemoryLimit: b.MemoryLimit, WorkingMemory: cmp.Or(b.WorkingMemory, sizing.MinWorking), Commands: b.Commands,
 	}
 	return step, err
 }

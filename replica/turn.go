@@ -71,7 +71,8 @@ func (r *Replica) hasWork() bool {
 	if s := r.values.spills; r.exec.betweenSlots() && (s.Ended() || s.Due()) {
 		return true
 	}
-	return r.machineHasWork() || r.reads.leader.hasWork(r.core.Applied()) || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
+	reads := r.reads.leader.hasWork(r.core.Applied()) && !r.clock.Doubts()
+	return r.machineHasWork() || reads || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
 }
 
 func (r *Replica) machineHasWork() bool {
@@ -178,6 +179,9 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 			return err
 		}
 		r.clock.Apply(r.now.Mono, b.stamp())
+		if b.Leap != 0 && r.machine.leaping != nil {
+			r.machine.leaping.Leap(b.Leap)
+		}
 		r.machine.SetWallOffset(b.WallOffset)
 		r.machine.LimitMemory(b.MemoryLimit)
 		r.machine.limitWorkingMemory(b.WorkingMemory)

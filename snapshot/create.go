@@ -69,7 +69,7 @@ func encode(to io.Writer, h Header, write func(add func(record []byte) error) er
 	if len(h.State) > MaxState {
 		return digest, fmt.Errorf("state of %d bytes, at most %d: %w", len(h.State), MaxState, ErrTooLarge)
 	}
-	v := versionAt(h.Level)
+	v := versionFor(h)
 	w := &writer{to: to, version: v, sum: newDigester(v)}
 	if err := w.write(appendHeader(nil, h)); err != nil {
 		return digest, err

@@ -184,13 +184,13 @@ func TestImpossibleFieldsAreRefused(t *testing.T) {
 
 func TestNewerFormatIsNotCalledDamage(t *testing.T) {
 	b := small(t)
-	b[8] = 3
+	b[8] = 4
 	b = reseal(b)
 	path := filepath.Join(t.TempDir(), "x.snap")
 	require.NoError(t, os.WriteFile(path, b, 0o600))
 	_, err := Open(vfs.OS, path)
 	require.ErrorIs(t, err, release.ErrOther)
-	require.ErrorContains(t, err, "snapshot of version 3")
+	require.ErrorContains(t, err, "snapshot of version 4")
 	require.NotErrorAs(t, err, new(*CorruptionError))
 	_, err = Verify(vfs.OS, path)
 	require.ErrorIs(t, err, release.ErrOther)
@@ -201,6 +201,7 @@ func FuzzReader(f *testing.F) {
 	f.Add(golden.Hex(goldenStored))
 	f.Add(golden.Hex(goldenS2))
 	f.Add(golden.Hex(goldenFifth))
+	f.Add(golden.Hex(goldenPeak))
 	f.Add(small(f))
 	f.Add(fileOf(f))
 	f.Add([]byte{})

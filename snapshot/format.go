@@ -34,7 +34,8 @@ import (
 //	                                        72  4  CRC of bytes 0 to 72
 //
 // Version 1 has SHA-256 as its digest. Version 2 has xxh3-128 and 16 zero bytes, and its stored
-// blocks have 0 in place of the CRC of the raw bytes, which their other CRC covers.
+// blocks have 0 in place of the CRC of the raw bytes, which their other CRC covers. Version 3 is version 2
+// with the peak's date and offset, 8 bytes each, between the state and the CRC of the header.
 //
 // The first 16 bytes of the header are the same in every version. They distinguish a newer
 // format from a damaged file.
@@ -44,6 +45,7 @@ const (
 
 	prefixSize      = 16 // on disk: magic, version and their CRC
 	headerFixedSize = 76 // on disk: the header without state and CRC
+	peakSize        = 16 // on disk: the further fields of a header of version 3
 	blockHeadSize   = 20 // on disk
 	footerSize      = 76 // on disk
 	digestOffset    = 40 // on disk: offset of the digest in the footer
@@ -62,11 +64,15 @@ type version uint16
 const (
 	versionSHA256 version = 1
 	versionXXH3   version = 2
+	versionPeak   version = 3
 )
 
-// versionAt returns the version that all members of a group with a feature level can read.
-func versionAt(level uint16) version {
-	if release.Level(level) >= release.FastDigests {
+// versionFor returns the version for a header. All members of a group with its feature level can read that.
+func versionFor(h Header) version {
+	switch level := release.Level(h.Level); {
+	case level >= release.DateLeaps && h.PeakDate != 0:
+		return versionPeak
+	case level >= release.FastDigests:
 		return versionXXH3
 	}
 	return versionSHA256
@@ -116,9 +122,9 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 var errChecksum = errors.New("checksum does not match")
 
 func appendHeader(dst []byte, h Header) []byte {
-	start := len(dst)
+	start, v := len(dst), versionFor(h)
 	dst = append(dst, headerMagic...)
-	dst = binary.LittleEndian.AppendUint16(dst, uint16(versionAt(h.Level)))
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(v))
 	dst = binary.LittleEndian.AppendUint16(dst, h.Level)
 	dst = binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(h.State)))
@@ -130,6 +136,10 @@ func appendHeader(dst []byte, h Header) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, h.StateDigest)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(h.WallOffset))
 	dst = append(dst, h.State...)
+	if v == versionPeak {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(h.PeakDate))
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(h.PeakOffset))
+	}
 	return binary.LittleEndian.AppendUint32(dst, crc32.Checksum(dst[start:], castagnoli))
 }
 
@@ -150,12 +160,14 @@ func headerSize(b []byte) (int, error) {
 		return 0, fmt.Errorf("header starts with %q, not with %q: not a snapshot", magic, headerMagic)
 	case sum != crc32.Checksum(b[:prefixSize-crcSize], castagnoli):
 		return 0, fmt.Errorf("magic and version: %w", errChecksum)
-	case v > versionXXH3:
-		return 0, release.Unreadable("snapshot of version", v, versionXXH3)
+	case v > versionPeak:
+		return 0, release.Unreadable("snapshot of version", v, versionPeak)
 	case v == 0:
 		return 0, fmt.Errorf("version 0: %w", wire.ErrBadValue)
 	case n > MaxState:
 		return 0, fmt.Errorf("state: %w: %d bytes, at most %d", wire.ErrTooLong, n, MaxState)
+	case v == versionPeak:
+		n += peakSize
 	}
 	return headerFixedSize + int(n) + crcSize, nil
 }
@@ -169,7 +181,8 @@ func decodeHeader(b []byte) (Header, error) {
 	r := wire.NewReader(b)
 	r.Fixed(10)
 	level := r.Uint16()
-	r.Fixed(8) // checksum and length of the state
+	r.Uint32() // the checksum
+	stateSize := int(r.Uint32())
 	h := Header{
 		Level:   level,
 		Cluster: r.Uint64(),
@@ -181,7 +194,11 @@ func decodeHeader(b []byte) (Header, error) {
 		StateDigest: r.Uint64(),
 		WallOffset:  r.Int64(),
 	}
-	state := r.Fixed(size - headerFixedSize - crcSize)
+	state := r.Fixed(stateSize)
+	if versionOf(b) == versionPeak {
+		h.PeakDate = r.Int64()
+		h.PeakOffset = r.Int64()
+	}
 	sum := r.Uint32()
 	if err := r.Close(); err != nil {
 		return Header{}, fmt.Errorf("header: %w", err)

@@ -48,6 +48,13 @@ const (
 	goldenFifth = `6469736b76736e70 0200 0500 618f0ba7` + goldenFields + `
 		01 01 0000 0d000000 0d000000 00000000 af49aaf5` + goldenRecords + `
 		0bfd3dcf849e77c657760a65faf4085d 00000000000000000000000000000000 9e407710`
+	// The same at level 0.8, with a peak.
+	goldenPeak = `6469736b76736e70 0300 0800 ca1f72ba
+		03000000 1100000000000000 0200000000000000 2a00000000000000 0700000000000000 15cd5b0700000000
+		1211000000000000 0201000000000000 010203 2221000000000000 feffffffffffffff 706e346d
+		01 01 0000 0d000000 0d000000 00000000 df0894b1 0500000068656c6c6f00000000
+		6469736b76656e64 0100000000000000 0200000000000000 0500000000000000 d000000000000000
+		35e306db5d73f98f515cc19463c572c8 00000000000000000000000000000000 4944273c`
 )
 
 var goldenHeader = Header{Cluster: 0x11, Group: 2, Slot: 42, Config: 7, LogTime: 123456789, Level: 0x0102, StateDigest: 0x1112, WallOffset: 258, State: []byte{1, 2, 3}}
@@ -85,8 +92,21 @@ func TestGoldenBytes(t *testing.T) {
 	}
 }
 
-func TestBothVersionsCheckEachByteAndTheirDigest(t *testing.T) {
-	for _, text := range []string{goldenFourth, goldenFifth} {
+func TestHeaderKeepsAPeak(t *testing.T) {
+	d, h := vfs.NewMem(), goldenHeader
+	h.Level = uint16(release.DateLeaps)
+	h.PeakDate, h.PeakOffset = 0x2122, -2
+	info, err := Create(d, memDir, h, func(add func([]byte) error) error { return errors.Join(add([]byte("hello")), add(nil)) })
+	require.NoError(t, err)
+	file := bytesOf(t, d, info)
+	require.Equal(t, hex.EncodeToString(golden.Hex(goldenPeak)), hex.EncodeToString(file))
+	s, err := scan("mem", bytes.NewReader(file), int64(len(file)))
+	require.NoError(t, err)
+	require.Equal(t, h, s.info.Header)
+}
+
+func TestAllVersionsCheckEachByteAndTheirDigest(t *testing.T) {
+	for _, text := range []string{goldenFourth, goldenFifth, goldenPeak} {
 		file := golden.Hex(text)
 		foot := len(file) - footerSize
 		for at := range file {
@@ -144,6 +164,9 @@ func reseal(b []byte) []byte {
 	}
 	le.PutUint32(b[12:], crc32.Checksum(b[:12], castagnoli))
 	n := int(le.Uint32(b[16:]))
+	if versionOf(b) == versionPeak {
+		n += peakSize
+	}
 	end := len(b) - footerSize
 	if n > MaxState || headerFixedSize+n+crcSize > end {
 		return b

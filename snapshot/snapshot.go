@@ -71,7 +71,9 @@ type Header struct {
 	StateDigest uint64
 	// WallOffset is wall time minus log time at Slot, in nanoseconds.
 	WallOffset int64
-	State      []byte // the replica's hard state, opaque, at most MaxState bytes
+	// PeakDate is the highest date of a group whose clocks were set back since, and PeakOffset its WallOffset. Otherwise both are 0.
+	PeakDate, PeakOffset int64
+	State                []byte // the replica's hard state, opaque, at most MaxState bytes
 }
 
 // Info describes a complete snapshot file.

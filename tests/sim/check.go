@@ -401,7 +401,7 @@ func (c *checker) logTime(n *node, st *replica.Status) {
 	}
 }
 
-// logTimeOfJumping checks that no wall clock has advanced log time while a voter ran.
+// logTimeOfJumping checks that wall clocks have advanced log time only by the leaps that leaders have announced.
 func (c *checker) logTimeOfJumping(n *node, logTime int64) {
 	if c.w.firstTime == 0 {
 		c.w.firstTime = logTime
@@ -571,6 +571,8 @@ func (c *checker) event(n *node, e replica.Event) {
 	case replica.EventWallClocks:
 		c.w.mark("log time leapt")
 		c.w.leaps = append(c.w.leaps, timeLeap{at: c.w.now, by: must(time.ParseDuration(e.Attrs[1].(string)))})
+	case replica.EventLeap:
+		c.w.checkLeap(n, must(time.ParseDuration(e.Attrs[1].(string))))
 	case replica.EventContradiction:
 		c.w.fail("member %v ignores another one: %v", n, e.Attrs)
 		c.w.rollback.contradicted(n, e)

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"diskv/paxos"
 )
 
 // clockFaults has the parameters of jumping wall clocks and paused machines.
@@ -15,6 +17,14 @@ type clockFaults struct {
 	alone *node         // the only member whose wall clock jumps, or nil
 
 	works []time.Duration // the starts of intervals in which the group worked
+	past  []pastWall
+}
+
+// pastWall is the lead that a wall clock had until some moment.
+type pastWall struct {
+	id    paxos.ReplicaID
+	ahead time.Duration
+	until time.Duration
 }
 
 // workInterval is the time between two looks whether a group works. settleTime is the time
@@ -100,7 +110,38 @@ func (w *group) jump() {
 func (w *group) setWall(n *node, ahead time.Duration) {
 	w.mark("clock jump")
 	w.printf("the wall clock of member %d is %v ahead", n.id, ahead)
+	w.clockFaults.past = append(w.clockFaults.past, pastWall{id: n.id, ahead: n.clock.wall, until: w.now})
 	n.clock.wall = ahead
+}
+
+// Leap implements replica.Leaping.
+func (m keyMachine) Leap(by time.Duration) { m.store.Leap(by) }
+
+// checkLeap checks that a leader leaps only to a date that the clocks of a majority have just shown.
+func (w *group) checkLeap(leader *node, by time.Duration) {
+	const (
+		reportAge = 5 * time.Second
+		tolerance = 3 * time.Second // between a right clock and the majority
+	)
+	w.mark("date leapt")
+	w.leaps = append(w.leaps, timeLeap{at: w.now, by: by})
+	st := leader.rep.Status()
+	logTime, _ := leader.rep.LeaderTime()
+	least := time.Duration(logTime+st.WallTime-st.LogTime-epoch) + by - w.now - tolerance
+	var ahead paxos.Members
+	for _, n := range w.hosts {
+		if n.clock.wall >= least {
+			ahead = ahead.With(n.id)
+		}
+	}
+	for _, p := range w.clockFaults.past {
+		if p.ahead >= least && w.now-p.until < reportAge {
+			ahead = ahead.With(p.id)
+		}
+	}
+	if voters := leader.rep.Members().Voters; (ahead&voters).Size() < voters.Quorum() || by >= longestTTL {
+		w.fail("member %d leaps by %v, with the clocks of %v", leader.id, by, ahead)
+	}
 }
 
 // drawJump returns the new error of a wall clock: none, or minutes to years.

@@ -265,13 +265,13 @@ type image struct {
 
 // encodeSnapshot encodes a snapshot file:
 //
-//	slot u64 | log time i64 | digest u64 | wall offset i64 | level u64 | history u64 | state | records
+//	slot u64 | log time i64 | digest u64 | wall offset i64 | level u64 | peak date, offset i64 | history u64 | state | records
 func encodeSnapshot(h replica.SnapshotHeader, img *image) ([]byte, error) {
 	if img.slot != uint64(h.Slot) || img.logTime != h.LogTime {
 		return nil, fmt.Errorf("snapshot of slot %d at time %d has the header %+v", img.slot, img.logTime, h)
 	}
 	var b []byte
-	for _, v := range []uint64{img.slot, uint64(h.LogTime), h.Digest, uint64(h.WallOffset), uint64(h.Level), img.history} {
+	for _, v := range []uint64{img.slot, uint64(h.LogTime), h.Digest, uint64(h.WallOffset), uint64(h.Level), uint64(h.PeakDate), uint64(h.PeakOffset), img.history} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	b = wire.AppendBytes(b, h.State)
@@ -289,6 +289,7 @@ func decodeSnapshot(n *node, file []byte) (*replica.LoadedSnapshot, error) {
 	r := wire.NewReader(file)
 	h := replica.SnapshotHeader{
 		Slot: paxos.Slot(r.Uint64()), LogTime: r.Int64(), Digest: r.Uint64(), WallOffset: r.Int64(), Level: release.Level(r.Uint64()),
+		PeakDate: r.Int64(), PeakOffset: r.Int64(),
 	}
 	m := &machine{check: n.w.check, node: n, slot: uint64(h.Slot), logTime: h.LogTime, history: r.Uint64()}
 	h.State = r.Bytes(len(file))

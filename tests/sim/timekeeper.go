@@ -89,7 +89,7 @@ func (w *world) datesHold() bool {
 	})
 }
 
-// timeLeap is an advance of log time by wall clocks, after all voters had been down.
+// timeLeap is an advance of log time by wall clocks, after all voters had been down, or the date of a majority had jumped.
 type timeLeap struct {
 	at time.Duration
 	by time.Duration

@@ -2,6 +2,7 @@ package cold
 
 import (
 	"iter"
+	"time"
 
 	"diskv/internal/release"
 )
@@ -15,8 +16,9 @@ type Step struct {
 
 // Batch has the commands of a [Step], and the terms under which they run.
 type Batch struct {
-	Time, WallOffset           int64 // ns
-	MemoryLimit, WorkingMemory int64 // bytes
+	Time, WallOffset           int64         // ns
+	Leap                       time.Duration // of log time
+	MemoryLimit, WorkingMemory int64         // bytes
 	Commands                   [][]byte
 }
 

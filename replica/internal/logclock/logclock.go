@@ -5,7 +5,8 @@
 // times to live early, or bring expired keys back. So there are two times. Log time decides when a
 // deadline has passed. It advances with the monotonic clocks of the members, and each leader
 // continues that of its predecessor. Wall time only gives commands the date: each batch carries wall
-// time minus log time, and that offset follows the median of the members' wall clocks.
+// time minus log time, and that offset follows the median of the members' wall clocks. These advance
+// log time only by what no monotonic clock has measured: a stop of all members ([Clock.Lead]), or a sleep ([Clock.Review]).
 //
 // All times of type int64 are in ns. A time.Duration named mono is a reading of the monotonic clock.
 package logclock
@@ -35,6 +36,7 @@ type Stamp struct {
 type Clock struct {
 	applied int64 // log time of the last batch applied
 	offset  int64 // wall time minus log time, of that batch
+	peak    Peak
 
 	log    int64 // log time at mono
 	mono   time.Duration
@@ -44,6 +46,10 @@ type Clock struct {
 	logged Stamp        // of the last batch in the log at the start
 	heard  [paxos.MaxReplicas]heardClock
 	wrong  bool // this member's wall clock differs from the group's
+
+	ahead    int64         // this member's wall clock minus its monotonic clock, at the last reading
+	jumpedAt time.Duration // when it last noticed that some wall clock had jumped forward
+	doubt    doubt
 }
 
 // heardClock is the newest clock report of another member.
@@ -61,7 +67,7 @@ const (
 	fresh = time.Minute
 	// tolerance is the largest difference between a correct wall clock and the median.
 	tolerance = 2 * time.Second
-	// maxDown is the longest time for which a whole group can have been down. A
+	// maxDown is the longest time for which a whole group can have been down or asleep. A
 	// longer time means that a machine has lost its date.
 	maxDown = 365 * 24 * time.Hour
 )
@@ -76,7 +82,11 @@ func (c *Clock) Offset() int64 { return c.offset }
 func (c *Clock) Now(mono time.Duration) int64 { return max(c.applied, c.log+int64(mono-c.mono)) }
 
 // Restore takes the times of a snapshot.
-func (c *Clock) Restore(logTime, offset int64) { c.applied, c.offset = logTime, offset }
+func (c *Clock) Restore(logTime, offset int64, peak Peak) {
+	c.applied = logTime
+	c.offset = offset
+	c.peak = peak
+}
 
 // Replay records a batch in the log. It need not be chosen, because its time comes from a leader
 // in any case.
@@ -97,7 +107,8 @@ func later(t1 paxos.Ballot, s1 int64, t2 paxos.Ballot, s2 int64) bool {
 func (c *Clock) Start(mono time.Duration, promised paxos.Ballot) (date int64) {
 	c.log, c.mono = c.applied, mono
 	if c.logged.Time > c.applied {
-		c.log, c.offset = c.logged.Time, c.logged.Offset
+		c.log = c.logged.Time
+		c.adoptOffset(c.logged)
 	}
 	if c.log != 0 {
 		c.basis = paxos.BasisLogged
@@ -115,7 +126,8 @@ func (c *Clock) Apply(mono time.Duration, s Stamp) {
 	if s.Time > c.Now(mono) {
 		c.log, c.mono = s.Time, mono
 	}
-	c.applied, c.offset = max(c.applied, s.Time), s.Offset
+	c.adoptOffset(s)
+	c.applied = max(c.applied, s.Time)
 }
 
 // set continues log time from t. The leader of a term has set told, its last time that
@@ -143,21 +155,27 @@ func (c *Clock) Report(now Reading, promised paxos.Ballot, leading bool) paxos.C
 	if leading && c.term == promised { // otherwise it is only about to lead
 		told = t
 	}
-	return paxos.Clock{Wall: now.Wall, Log: t, Date: t + c.offset, Basis: c.basis, Term: c.term, Told: told}
+	return paxos.Clock{Wall: now.Wall, Log: t, Date: t + c.highestOffset(), Basis: c.basis, Term: c.term, Told: told}
 }
 
 // Hear records another member's report. A follower adopts log time from the
-// leader, or from a member that knows a later leader.
-func (c *Clock) Hear(mono time.Duration, from paxos.ReplicaID, told paxos.Clock, leading bool) {
+// leader, or from a member that knows a later leader. Hear returns true if the sender's wall clock has
+// jumped forward. The leader then needs a new report of this member.
+func (c *Clock) Hear(mono time.Duration, from paxos.ReplicaID, told paxos.Clock, leading bool) (jumped bool) {
 	h := &c.heard[from]
 	ahead := told.Wall - int64(mono)
-	if h.at == 0 {
+	jumped = h.at != 0 && told.Wall > h.wall(mono)+int64(tolerance)
+	if jumped {
+		c.noteJump(mono, leading)
+	}
+	if setBack := told.Wall < h.Wall-int64(tolerance); h.at == 0 || setBack {
 		h.ahead = [3]int64{ahead, ahead, ahead}
 	}
 	h.Clock, h.at, h.ahead = told, mono, [3]int64{ahead, h.ahead[0], h.ahead[1]}
 	if told.Basis == paxos.BasisSteady && !leading && c.yieldsTo(from, told) {
 		c.set(told.Log, mono, told.Term, told.Told)
 	}
+	return jumped
 }
 
 // yieldsTo reports whether the running clock of another member is better than this one. A member
@@ -175,6 +193,9 @@ func (c *Clock) Forget(id paxos.ReplicaID) { c.heard[id] = heardClock{} }
 
 func (h *heardClock) counts(mono time.Duration) bool { return h.at != 0 && mono-h.at < fresh }
 
+// wall returns the sender's wall clock, by its least delayed message.
+func (h *heardClock) wall(mono time.Duration) int64 { return int64(mono) + slices.Max(h.ahead[:]) }
+
 // Lead continues log time when this member becomes the leader of a term. The voters have sent their
 // clocks with their promises. Lead returns the time that only wall clocks have added, or 0.
 //
@@ -185,6 +206,8 @@ func (h *heardClock) counts(mono time.Duration) bool { return h.at != 0 && mono-
 // A member that has just started may know the newest time, but not its age. Then
 // the wall clocks show the age. A single clock that is ahead of the others has no
 // effect, and log time never passes the estimate of a member that ran.
+//
+// The clocks may also have jumped while nobody led, so the leader begins with a doubt.
 func (c *Clock) Lead(now Reading, term paxos.Ballot) (downtime time.Duration) {
 	own := c.Report(now, term, true)
 	walls := []int64{own.Wall}
@@ -225,11 +248,13 @@ func (c *Clock) Lead(now Reading, term paxos.Ballot) (downtime time.Duration) {
 		t = logged.Log + int64(downtime)
 	}
 	c.set(t, now.Mono, term, t)
+	c.beginDoubt(now.Mono)
 	return downtime
 }
 
 // StepDown records the last time that this member may have set as the leader.
 func (c *Clock) StepDown(mono time.Duration, self paxos.ReplicaID) {
+	c.EndDoubt()
 	if c.term.Replica == self {
 		t := c.Now(mono)
 		c.set(t, mono, c.term, t)
@@ -249,7 +274,7 @@ func (c *Clock) medianWall(now Reading) int64 {
 	walls := append(make([]int64, 0, paxos.MaxReplicas+1), now.Wall)
 	for i := range c.heard {
 		if h := &c.heard[i]; h.counts(now.Mono) {
-			walls = append(walls, int64(now.Mono)+slices.Max(h.ahead[:])) // the least delayed message
+			walls = append(walls, h.wall(now.Mono))
 		}
 	}
 	if len(walls)%2 == 0 {
@@ -258,13 +283,20 @@ func (c *Clock) medianWall(now Reading) int64 {
 	return lowerMedian(walls)
 }
 
-// NextOffset returns the offset for a new batch. It uses this member's wall clock
-// if that agrees with the median, and otherwise the median.
-func (c *Clock) NextOffset(now Reading) int64 {
-	wall, median := now.Wall, c.medianWall(now)
-	if !near(wall, median, tolerance) {
-		wall = median
+// preferOwn returns this member's wall clock, which has no delay, if it agrees with the date of the group. Otherwise it returns that date.
+func preferOwn(now Reading, date int64) int64 {
+	if near(now.Wall, date, tolerance) {
+		return now.Wall
 	}
+	return date
+}
+
+// NextOffset returns the offset for a new batch, by the median of the wall clocks.
+func (c *Clock) NextOffset(now Reading) int64 {
+	if c.Doubts() {
+		return c.offset
+	}
+	wall := preferOwn(now, c.medianWall(now))
 	if offset := wall - c.Now(now.Mono); !near(offset, c.offset, OffsetSlack) {
 		return offset
 	}
