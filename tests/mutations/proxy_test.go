@@ -129,7 +129,7 @@ var ofProxy = []mutation{
 		"internal/redis/proxy", "TestAFailoverKeepsTheOrderAfterTheMembersWereFull"},
 	{"a connection goes on behind half a reply", "internal/redis/proxy/link.go",
 		"if c.link.stream != nil {\n\t\tc.giveUp(", "if c.link.stream != nil && !MUTANT {\n\t\tc.giveUp(",
-		"tests/sim", "TestProxy"},
+		"internal/redis/proxy", "TestOnlyAFailureInAStreamEndsTheConnection"},
 	{"an invalidation splits a reply", "internal/redis/proxy/conn.go",
 		"if s := c.link.stream; s != nil {", "if s := c.link.stream; s != nil && !MUTANT {",
 		"internal/redis/proxy", "TestNoInvalidationSplitsAStream"},

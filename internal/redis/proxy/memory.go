@@ -10,9 +10,10 @@ import "time"
 // The end of a socket waits behind its unread bytes. So the proxy also goes on reading behind a blocking command, or it would give a
 // job to a worker that has left. If the limit stops that, the connection is closed when its job arrives, and the job returns.
 //
-// Above the limit it reads only for connections that hold little. A command, a message or the reply to a write may be larger than the limit, so one connection at
-// a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it holds much and makes no
-// progress, or keeps a turn for which another one waits. A blocked command would keep its turn for any time, so it gives way at once.
+// Above the limit it reads only for connections that hold little. A command, a message or the reply to a write may be larger than
+// the limit, so one connection at a time has the turn to complete one. Its bytes do not count against the others. A connection is closed if it
+// holds much and makes no progress, or keeps a turn for which another one waits. A blocked command would keep its turn for any time, so it
+// gives way at once.
 //
 // What counts as little shrinks with the number of connections. Thousands of them may get a large message at once, and then all wait for
 // the turn, with the rest of their bytes in the members' sockets. So the turn passes on without a pause, in the order of the requests.
