@@ -40,3 +40,30 @@ func TestReadsCannotMakeMembersDiverge(t *testing.T) {
 		require.Equal(t, leader.store.Digest(), follower.store.Digest(), line)
 	}
 }
+
+func TestUseAtAnotherMemberCountsOnlyForTheSameVersion(t *testing.T) {
+	here, there := newMachine(t), newMachine(t)
+	both := func(line string) {
+		for _, m := range []*machine{here, there} {
+			m.do(line)
+			m.sleep(time.Minute)
+		}
+	}
+	fetch := func() {
+		changed, second := there.store.LastUse(0, []byte("k"), there.now)
+		here.store.NoteUse(0, []byte("k"), changed, second, here.now)
+	}
+	both("SET k v")
+	fetch()
+	here.expect("OBJECT IDLETIME k", ":60")
+	there.do("GET k")
+	both("SET other v")
+	fetch()
+	here.expect("OBJECT IDLETIME k", ":60")
+
+	here.do("SET k w")
+	both("SET other v")
+	there.do("GET k")
+	fetch()
+	here.expect("OBJECT IDLETIME k", ":60")
+}

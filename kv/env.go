@@ -85,8 +85,12 @@ func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) {
 	e.store().access(c, it, before)
 }
 
-func (e *storeEnv) Use(it keyspace.Item, now int64) (idle, counter int64) {
-	return it.Idle(now), frequency(&e.setup.settings, it, now)
+func (e *storeEnv) Use(c *command.Call, it keyspace.Item) (idle, counter int64) {
+	counter = frequency(&e.setup.settings, it, c.Now)
+	if c.InScript && e.caches.eviction.samples.shared { // nobody has asked the other members, and a key in use must not look idle
+		return 0, counter
+	}
+	return it.Idle(c.Now), counter
 }
 
 func (e *storeEnv) Notify(db uint8, class Events, event string, key []byte) {

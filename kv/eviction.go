@@ -172,6 +172,7 @@ func (s *Store) access(c *command.Call, it, before keyspace.Item) {
 //
 //	database u8 | counter of accesses u8 | key u32 + bytes
 type samples struct {
+	shared bool // other members answer reads too
 	wanted bool
 	list   []byte
 }
@@ -183,7 +184,7 @@ const maxSamples = 64 << 10
 // collects further ones. It does so only under a policy that needs them.
 func (s *Store) TakeSamples(more bool) []byte {
 	list := s.caches.eviction.samples.list
-	s.caches.eviction.samples = samples{wanted: more && s.setup.settings.Policy.ByAccess()}
+	s.caches.eviction.samples = samples{shared: more, wanted: more && s.setup.settings.Policy.ByAccess()}
 	return list
 }
 

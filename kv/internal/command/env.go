@@ -53,7 +53,7 @@ type Env interface {
 	// Access counts an access to an item. Its counter starts from the counter of before.
 	Access(c *Call, it, before keyspace.Item)
 	// Use returns the seconds since the last access to an item, and its counter of accesses.
-	Use(it keyspace.Item, now int64) (idle, frequency int64)
+	Use(c *Call, it keyspace.Item) (idle, frequency int64)
 
 	// Notify publishes an event of a key, once the command has succeeded.
 	Notify(db uint8, class Events, event string, key []byte)

@@ -60,7 +60,7 @@ func objectEncoding(c *command.Call) {
 // objectUse implements OBJECT IDLETIME and OBJECT FREQ key. In the log both return 0.
 func objectUse(c *command.Call) {
 	describeObject(c, func(it keyspace.Item) {
-		idle, frequency := c.Env.Use(it, c.Now)
+		idle, frequency := c.Env.Use(c, it)
 		switch freq := c.Spec.Name == "freq"; {
 		case freq && !c.Settings.Policy.LFU():
 			c.Fail(command.ErrNoLFU)

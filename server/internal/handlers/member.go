@@ -48,6 +48,9 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 	subcommand{name: "source", arity: 3, since: "0.6.0",
 		syntax: "sha1", summary: "Returns a script of this group.", run: membersOnly(memberSource), usage: []string{
 			"SOURCE <sha1>", "    Return the reply of SCRIPT SHOW and the time of the last SCRIPT FLUSH, or null at a follower."}},
+	subcommand{name: "uses", arity: -4, since: "0.8.0",
+		syntax: "(#database name)...", summary: "Tells when this member has last used some keys.", run: membersOnly(memberUses), usage: []string{
+			"USES <database> <key> [<database> <key> ...]", "    Return for each key the slot of its last change, and the second of its last use at this member."}},
 )
 
 func membersOnly(run func(*Client, [][]byte)) func(*Client, [][]byte) {
@@ -88,6 +91,38 @@ func memberSource(c *Client, args [][]byte) {
 		return
 	}
 	c.replies.Raw(resp.AppendInt(resp.AppendValue(resp.AppendArray(nil, 2), source), flushed))
+}
+
+// memberUses implements DISKV.MEMBER USES. It does not wait for a long command, because the other member would take that for silence.
+func memberUses(c *Client, args [][]byte) {
+	const errUses = "ERR DISKV.MEMBER USES needs pairs of a database and a key, at a member with keys"
+	pairs := args[2:]
+	if len(pairs)%2 != 0 || c.member.Node.Options().Shardmaster() {
+		c.fail(errUses)
+		return
+	}
+	databases := make([]uint8, len(pairs)/2)
+	for i := range databases {
+		db, refusal := kv.ParseDatabase(pairs[2*i], kv.MaxDatabases, false)
+		if refusal != "" {
+			c.fail(errUses)
+			return
+		}
+		databases[i] = db
+	}
+	out := resp.AppendArray(nil, len(pairs))
+	err := c.member.Node.Do(func(r *replica.Replica) {
+		now, _ := r.LeaderTime()
+		for i, db := range databases {
+			changed, second := node.StoreOf(r).LastUse(db, pairs[2*i+1], now)
+			out = resp.AppendInt(resp.AppendInt(out, int64(changed)), second)
+		}
+	})
+	if err != nil {
+		c.stopped()
+		return
+	}
+	c.replies.Raw(out)
 }
 
 func memberCount(c *Client, args [][]byte) {

@@ -193,7 +193,7 @@ func (e *executor) execute(req *command.Request, passed obstacle) {
 // tryExecute is execute for a request that meets no obstacle and fits into the batch. Otherwise it returns false.
 func (e *executor) tryExecute(req *command.Request) bool {
 	found, _ := e.check(req, e.member.Router.View().Locate(&req.Prepared), none)
-	if found != none || req.CountsFirst {
+	if found != none || req.CountsFirst || asksIdleTime(req) {
 		return false
 	}
 	return e.add(req, e.kindHere(req))

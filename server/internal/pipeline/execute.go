@@ -228,6 +228,9 @@ func (e *executor) runBatch() []command.Request {
 	if !submitted && b.kind == writes {
 		e.foresee(b.reqs)
 	}
+	if b.kind != writes {
+		e.fetchUses(b.reqs)
+	}
 	for ; !e.conn.Quitting() && !e.killed(); submitted = false {
 		if !submitted {
 			submitted = e.awaitBatch()
