@@ -78,6 +78,7 @@ type Server struct {
 	latency     stats.Latency
 	traffic     stats.Traffic
 	explainAt   atomic.Int64 // the uptime from which explainRefusal logs again
+	wasMaster   bool         // at the last followPromotion; only the sweeper uses it
 
 	// Only the event loop uses these.
 	duties   *duty.Duties
@@ -257,9 +258,21 @@ func (srv *Server) relayLogged(logged []kv.Publication) {
 
 func (srv *Server) eachSecond() {
 	srv.sampleTraffic()
+	srv.followPromotion()
 	if srv.settings.MinReplicas.Load() > 0 {
 		srv.node.Post(srv.pipelines.CountReplicas)
 	}
+}
+
+// followPromotion makes the clients of Sentinel read the role of a new master again. It waits a second, in which a program that polls the
+// role learns it by itself. Clients of a cluster follow redirects instead.
+func (srv *Server) followPromotion() {
+	view := srv.router.View()
+	isMaster := view.Leading && view.Source == "" && !view.Sharded()
+	if isMaster && srv.wasMaster {
+		srv.pool.CloseToldReplica()
+	}
+	srv.wasMaster = isMaster
 }
 
 // sampleTraffic renews the rates of INFO.

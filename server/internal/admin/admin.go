@@ -52,6 +52,8 @@ type Conn interface {
 	FromMember() bool
 	// FromProxy reports whether the connection is a relay.
 	FromProxy() bool
+	// TellRole records whether the reply calls this member a replica.
+	TellRole(replica bool)
 	Backup() *Backup
 	// StopMember stops the member, and ends the connection without a reply.
 	StopMember()

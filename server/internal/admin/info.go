@@ -103,8 +103,11 @@ func (s *Service) infoFor(c Conn, sections []string) (string, error) {
 		}
 		w.WriteString("# " + section.name + "\r\n")
 		section.write(r, &w, st)
-		if section.name == "Diskv" {
+		switch {
+		case section.name == "Diskv":
 			infoDeletions(&w, &st, c)
+		case section.name == "Replication" && c != nil:
+			c.TellRole(r.isReplica(&st))
 		}
 	}
 	return w.String(), nil

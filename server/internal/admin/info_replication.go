@@ -14,8 +14,13 @@ import (
 // secondChannel has the fields about a stream that arrives beside a full copy. No member asks for that.
 const secondChannel = "replicas_repl_buffer_size replicas_repl_buffer_peak"
 
-func (s report) infoReplication(w *strings.Builder, st node.Status) {
+// isReplica reports whether INFO gives the member that role.
+func (s report) isReplica(st *node.Status) bool {
 	leading := st.HasLeader && int(st.Leader) == s.opts.Index
+	return st.Source.Following() || !leading && !s.appearance.Standalone()
+}
+
+func (s report) infoReplication(w *strings.Builder, st node.Status) {
 	defer s.infoFeed(w, st)
 	defer infoMigration(w, &st)
 	if st.Source.Following() {
@@ -27,7 +32,7 @@ func (s report) infoReplication(w *strings.Builder, st node.Status) {
 		infoLoneMaster(w)
 		return
 	}
-	if leading {
+	if !s.isReplica(&st) {
 		field(w, "role", "master")
 		s.infoFollowers(w, st)
 		return

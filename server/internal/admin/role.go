@@ -22,6 +22,7 @@ func (s *Service) role(c Conn, _ [][]byte) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
+	c.TellRole(st.Source.Following() || st.Role != "leader" && !c.FromProxy())
 	if st.Source.Following() {
 		c.Reply(s.sourceRole(&st))
 		return

@@ -31,6 +31,8 @@ type Service interface {
 	Finish()
 	// AwaitMore follows the last whole command. It may wait for another one, and reports whether that has come.
 	AwaitMore() bool
+	// MayReconnect reports whether the client would lose neither a transaction nor messages if its connection ended between two commands.
+	MayReconnect() bool
 	// Quit precedes the last replies.
 	Quit()
 
@@ -98,6 +100,7 @@ type Conn struct {
 	closed            atomic.Bool          // by this member
 	leaving           atomic.Bool          // see leaving.go
 	token             atomicptr.To[string] // of a relay; nil: none
+	role              toldRole
 	released          chan struct{}
 }
 
@@ -156,6 +159,9 @@ func (c *Conn) Serve() {
 			if c.pollable() {
 				c.poll()
 				continue
+			}
+			if ends := c.offerEnd(); ends {
+				break
 			}
 			c.read()
 		}

@@ -100,7 +100,8 @@ func (e *echo) Batch() (int, node.Input) {
 	return len(e.batch), func(*replica.Replica) { e.conn.BatchDone() }
 }
 
-func (e *echo) Detachable() bool { return false }
+func (e *echo) Detachable() bool   { return false }
+func (e *echo) MayReconnect() bool { return true }
 
 func (e *echo) WantsMore() bool { return false }
 func (e *echo) AwaitMore() bool { return false }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"sync/atomic"
 	"time"
@@ -134,6 +135,9 @@ func (in *Input) receive(b []byte) (int, error) {
 	n, err := in.conn.socket.Read(b)
 	in.reading.Store(false)
 	in.buffered.Store(0)
+	if open := in.conn.withdrawEnd(); !open {
+		return 0, net.ErrClosed
+	}
 	if looksAgain && errors.Is(err, os.ErrDeadlineExceeded) {
 		in.silence += lookAgain
 		return 0, errLookAgain

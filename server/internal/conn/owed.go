@@ -32,6 +32,9 @@ func (o *Output) Owe() {
 	}
 }
 
+// hasOwed reports whether the client has ever sent a write. Any goroutine may call it.
+func (o *Output) hasOwed() bool { return o.debt.open.Load() || o.debt.pipelines.Load() > 0 }
+
 // endPipeline follows the last reply to all commands that have arrived.
 func (d *debt) endPipeline() {
 	if d.open.Load() {

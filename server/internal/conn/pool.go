@@ -62,8 +62,9 @@ type Pool struct {
 	pollers pollers
 	opened  atomic.Uint64
 
-	dismissed dismissals
-	relays    relays
+	dismissed   dismissals
+	relays      relays
+	toldReplica atomic.Bool // some connection was told so since the last [Pool.CloseToldReplica]
 
 	own        atomic.Int64 // the bytes that each connection owns; see charge.go
 	owed       atomic.Int64 // the part of Unsent of the clients with a debt; see owed.go

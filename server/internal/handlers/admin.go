@@ -81,6 +81,11 @@ func (a adminConn) AwaitWork(timeout time.Duration, done func() bool) {
 	a.c.replies.AwaitWork(timeout, done)
 }
 
+func (a adminConn) TellRole(replica bool) {
+	a.c.session.AskedRole = true
+	a.c.conn.TellRole(replica)
+}
+
 func (a adminConn) StopMember() {
 	a.c.session.StopsMember = true
 	a.c.conn.Quit()

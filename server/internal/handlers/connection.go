@@ -94,6 +94,7 @@ func hello(c *Client, args [][]byte) {
 	if c.member.Router.View().Leading || c.appearance().Standalone() {
 		role = "master"
 	}
+	c.conn.TellRole(role == "replica")
 	zone := c.member.Admin.Zone()
 	out := resp.AppendMap(nil, 7+boolInt(zone != ""))
 	out = resp.AppendBulkString(out, "server")

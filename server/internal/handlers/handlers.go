@@ -82,6 +82,7 @@ type Conn interface {
 	Closed() bool
 	Gone() bool
 	Released() <-chan struct{}
+	TellRole(replica bool)
 }
 
 // Client is one connection as the handlers see it.

@@ -201,6 +201,7 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 		p.replies.early.lastTime = time.Now().UnixMicro()
 	}
 	p.log.trace(cmd)
+	p.forgetToldRole()
 	p.session.Show()
 	p.session.UpdateRights() // an edit of the users may have missed a new login or subscription
 	p.quitIfExpelled()

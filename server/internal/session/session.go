@@ -56,6 +56,7 @@ type Session struct {
 	Relay      bool // a proxy passes on the commands of one client; see package relay
 	GroupScope bool // the client asks every group itself, whatever keyspace-scope is
 	Native     bool // the client has sent one of diskv's own commands
+	AskedRole  bool // the client has learned this member's role from INFO or ROLE
 	InExec     bool // EXEC is assembling its reply
 	Migrating  bool // the current commands are steps of MIGRATE
 
