@@ -121,7 +121,7 @@ sampler:
 	@$(GO) build -o $(BIN)/ ./tests/turn/sample
 
 # The releases with which make regress compares this checkout. None of the three builds uses a CPU profile.
-COMPARED := 0.5=$(BIN)/release-74bfb2d1 0.6=$(BIN)/release-c4864200
+COMPARED := 0.6=$(BIN)/release-c4864200 0.7=$(BIN)/release-eb5f0121
 COMPARED_DIRS := $(foreach release,$(COMPARED),$(lastword $(subst =, ,$(release))))
 REGRESS = $(ROOMY) $(GO) build -o $(BIN)/regress/ ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog ./tests/regress && \
 	exec $(BIN)/regress/regress -build $(BIN)/regress -run '$(value RUN)'

@@ -5,7 +5,6 @@ package main
 // An accepted entry is a cost that safety needs. It goes when the releases have that cost too.
 var listed = []entry{
 	{status: accepted, program: "leaderboard-scores", on: leader | fullNode, aspects: []aspect{logBytes}, factor: 3, reason: loggedReads},
-	{status: accepted, program: "archive-documents", on: node, aspects: []aspect{logBytes}, factor: 2, reason: loggedReads},
 }
 
 const loggedReads = "A read goes through the log if a later write of its pipeline may change its key. Otherwise that write could delete a value unread."
