@@ -109,7 +109,8 @@ func TestClientKillClosesTheConnectionsThatItNames(t *testing.T) {
 func TestClientReplyTurnsRepliesOff(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := startOnPort(t).dial(0)
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxValueBytes = 8 << 20 })
+		c := g.dial(0)
 		require.NoError(t, c.SendRaw("CLIENT REPLY OFF\r\nSET k 1\r\nGET k\r\nPING\r\nNOSUCH\r\nCLIENT REPLY ON\r\nINCR k\r\n", 2))
 		require.Equal(t, "OK", c.receive(), "of REPLY ON")
 		require.Equal(t, "2", c.receive())
@@ -124,10 +125,11 @@ func TestClientReplyTurnsRepliesOff(t *testing.T) {
 		require.Equal(t, `"b"`, c.receive())
 
 		large := "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$9000000\r\n" + strings.Repeat("x", 9_000_000) + "\r\n"
-		require.NoError(t, c.SendRaw("CLIENT REPLY SKIP\r\n"+large+"ECHO c\r\n", 1))
-		require.Equal(t, `"c"`, c.receive(), "nor is an error a reply that is expected")
-		require.NoError(t, c.SendRaw("CLIENT REPLY OFF\r\n"+large+"CLIENT REPLY ON\r\n", 1))
-		require.Equal(t, "OK", c.receive())
+		for _, mode := range []string{"SKIP", "OFF"} {
+			c := g.dial(0)
+			_ = c.SendRaw("CLIENT REPLY "+mode+"\r\n"+large+"CLIENT REPLY ON\r\n", 0) // the member may close first
+			c.requireClosed()
+		}
 	})
 }
 

@@ -1,11 +1,14 @@
 package server_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/server"
 	"diskv/tests/bubble"
 )
 
@@ -44,5 +47,79 @@ func TestReplyModesTakeEffectAtTheirPlace(t *testing.T) {
 		} {
 			require.Equal(t, step[1], c.exchangeAll(step[0]), step[0])
 		}
+	})
+}
+
+// requireEndsMuted sends commands that are separated by commas, and requires that the connection ends after some replies.
+func (c *conn) requireEndsMuted(commands string, replies ...string) {
+	c.t.Helper()
+	require.NoError(c.t, c.SendRaw(strings.ReplaceAll(commands, ", ", "\r\n")+"\r\n", len(replies)))
+	for _, want := range replies {
+		require.Equal(c.t, want, c.receive(), commands)
+	}
+	c.requireClosed()
+}
+
+func TestAMutedWriteThatFailsInAnOutageEndsItsConnection(t *testing.T) {
+	t.Parallel()
+	for name, commands := range map[string]string{
+		"off":               "CLIENT REPLY OFF, INCR n, CLIENT REPLY ON",
+		"off, then silence": "CLIENT REPLY OFF, INCR n",
+		"skip":              "CLIENT REPLY SKIP, INCR n, PING",
+		"pop":               "CLIENT REPLY SKIP, BLMOVE a b LEFT LEFT 1, PING",
+		"transaction":       "CLIENT REPLY OFF, MULTI, INCR n, EXEC, CLIENT REPLY ON",
+		"mixed transaction": "CLIENT REPLY OFF, MULTI, CLIENT ID, INCR n, EXEC, CLIENT REPLY ON",
+	} {
+		for _, leads := range []bool{false, true} {
+			bubble.Run(t, fmt.Sprint(name, ", leads=", leads), func(t *testing.T) {
+				g := startGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = time.Second })
+				member := g.follower()
+				if leads {
+					member = g.leader()
+				}
+				c := g.dial(member)
+				c.await("OK", "SET n 0")
+				g.stop(1 - member)
+				c.requireEndsMuted("PING, "+commands, "PONG")
+				g.awaitLog(member, "failed under CLIENT REPLY OFF or SKIP")
+			})
+		}
+	}
+}
+
+func TestAMutedTransactionWithWatchedKeysEndsItsConnectionToo(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 2, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = time.Second })
+		leader := g.leader()
+		c := g.dial(leader)
+		c.await("OK", "WATCH n")
+		g.stop(1 - leader)
+		c.requireEndsMuted("CLIENT REPLY OFF, MULTI, INCR n, EXEC, CLIENT REPLY ON")
+	})
+}
+
+func TestOnlyTheErrorsOfRedisStayMuted(t *testing.T) {
+	t.Parallel()
+	atEachKindOfMember(t, func(t *testing.T, g *group, member int) {
+		t.Helper()
+		c := g.dial(member)
+		require.Equal(t, "OK", c.exchangeAll("CLIENT REPLY OFF, SET k v, INCR k, LPUSH k a, SET k, NOSUCH, EVALSHA 0 0, "+
+			"EVAL error('x') 0, MULTI, NOSUCH, EXEC, CLIENT REPLY ON"))
+
+		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 10"))
+		g.dial(member).requireEndsMuted(`INCR n, CLIENT REPLY SKIP, EVAL "redis.call('INCR','n') while true do end" 0, PING`, "1")
+
+		require.Equal(t, "OK", c.do("CONFIG SET maxmemory 1"))
+		require.Contains(t, c.do("SET k w"), "-OOM")
+		require.Equal(t, "OK", c.exchangeAll("CLIENT REPLY OFF, SET k w, MULTI, SET k w, EXEC, CLIENT REPLY ON"))
+	})
+}
+
+func TestAMutedRedirectEndsItsConnection(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 2)
+		g.dial(g.follower()).requireEndsMuted("CLIENT REPLY SKIP, INCR n, PING")
 	})
 }

@@ -158,7 +158,7 @@ func TestAPipelineWaitsOnceForSeveralMovingShards(t *testing.T) {
 				c.groups[0].start(0)
 				both := <-replies
 				require.Equal(t, "1", both[0])
-				require.Contains(t, both[1], "-TRYAGAIN")
+				require.Contains(t, both[1], behindWrite+"TRYAGAIN")
 				require.InDelta(t, 8, time.Since(began).Seconds(), 1.1)
 
 				time.Sleep(100 * time.Millisecond)

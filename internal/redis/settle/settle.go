@@ -6,9 +6,11 @@
 //
 //  1. A write that may have run is never executed again.
 //  2. A read is never executed after a later write may have run, and its reply counts only if no earlier request runs after it.
-//  3. A library gets no invitation to retry if a later write may have run, and no write runs after one.
+//  3. A library gets no invitation to retry if a write of its pipeline may have run, and no write runs after one. Only a library that
+//     follows redirects gets one behind a write.
 //  4. After a read has failed, no later write changes its keys.
 //  5. No message follows a write with an unknown result.
+//  6. An error that Redis would not give reaches the client, or ends its connection (muted.go).
 //
 // Within one slot, the log must keep rule 4. So a read that a later write of its batch may overwrite is logged, and the store runs
 // nothing behind one that it sends back.
@@ -20,6 +22,9 @@ type Caller struct {
 	// Forwards means that this member takes its requests to other members. Otherwise it gets redirects.
 	Forwards bool
 }
+
+// SeesOneServer reports whether the caller is a library that gets no redirects. The others are prepared to repeat single commands.
+func (c Caller) SeesOneServer() bool { return c.Kind == Library && c.Forwards }
 
 // CallerKind tells how a caller repeats commands.
 type CallerKind uint8

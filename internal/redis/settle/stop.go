@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 )
 
@@ -79,12 +80,9 @@ func errorText(reply []byte) string {
 	return string(bytes.TrimSuffix(reply[1:], []byte("\r\n")))
 }
 
-// Concerns reports whether a reply may begin a stop.
-func Concerns(reply []byte) bool { return LosesRead(reply) || relay.Code(reply) == verdict.Moved }
-
 // lostReads has the beginnings of the errors that Redis would not give a read, apart from those that invite a retry.
 var lostReads = []string{
-	"OOM ", "IOERR ", "EXECABORT Transaction discarded because of: OOM ",
+	"OOM ", "IOERR ", discarded + "OOM ",
 	verdict.UnknownResult, verdict.ReplyNotKept, verdict.Misconf, verdict.StaleSeq,
 	"ERR not executed", "ERR this read was not executed", "ERR this command was not executed",
 	"ERR the read was forwarded", "ERR the reply of", "ERR the command was executed, but", relay.TooLargeToHold,
@@ -107,7 +105,7 @@ func LosesRead(reply []byte) bool {
 // limitErrors has the beginnings of the errors of a write that was undone or refused for a reason that Redis does not have.
 var limitErrors = []string{
 	"ERR not executed: the command exceeds", "ERR not executed: this script has exceeded", "ERR not executed: scripts have exceeded",
-	"OOM not executed:", "EXECABORT Transaction discarded because of: OOM not executed:", "IOERR not executed:", relay.TooLargeToHold,
+	"OOM not executed:", discarded + "OOM not executed:", "IOERR not executed:", relay.TooLargeToHold,
 }
 
 // FailsLikeARead reports whether the reply to a write counts as a failed read. A script, a transaction or GETEX may be the way in
@@ -115,6 +113,15 @@ var limitErrors = []string{
 func FailsLikeARead(reply []byte) bool {
 	text := errorText(reply)
 	return text != "" && slices.ContainsFunc(limitErrors, func(beginning string) bool { return strings.HasPrefix(text, beginning) })
+}
+
+// BehindWrite returns a reply as a library that sees one server gets it, if an earlier write of the same pipeline may have run.
+// After an invitation to retry, it might repeat that write too.
+func BehindWrite(reply []byte) []byte {
+	if !verdict.InvitesRetry(relay.Code(reply)) {
+		return reply
+	}
+	return resp.AppendError(nil, "ERR this command was not executed, but an earlier write of its pipeline may have been: "+errorText(reply))
 }
 
 // Note takes an error reply that a caller gets, and returns whether its connection must end.

@@ -152,7 +152,7 @@ func (c *Conn) Serve() {
 			if !flushed || c.quitting {
 				return
 			}
-			if !c.In.MayHaveMore() && !c.In.ahead.pending() {
+			if ended := c.In.endPipeline(); ended {
 				c.Out.debt.endPipeline()
 			}
 			c.pollableRounds++

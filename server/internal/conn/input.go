@@ -38,6 +38,7 @@ type Input struct {
 	filled             bool          // the last read has got all the bytes that it could take
 	silence            time.Duration // of the reads in a row that have ended with errLookAgain
 	arrival            arrival
+	answered           uint64 // pipelines that have all their replies
 
 	ahead    backlog
 	spools   bool        // the client has stalled, so the input that lacks memory goes to the spool
@@ -259,6 +260,19 @@ func (in *Input) gather() bool {
 
 // MayHaveMore reports whether the last read has probably left a part of the pipeline in the socket.
 func (in *Input) MayHaveMore() bool { return in.filled || in.reader.Partial() }
+
+// Pipeline returns the number of the present pipeline, from 1 on. The protocol marks no end of a pipeline, so that is the moment
+// at which all that has arrived is answered.
+func (in *Input) Pipeline() uint64 { return in.answered + 1 }
+
+// endPipeline follows the sending of all replies. It ends the present pipeline unless more of it has arrived.
+func (in *Input) endPipeline() (ended bool) {
+	if in.MayHaveMore() || in.ahead.pending() {
+		return false
+	}
+	in.answered++
+	return true
+}
 
 // countedReader reads the connection without a deadline of its own.
 type countedReader struct{ *Conn }

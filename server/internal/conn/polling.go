@@ -173,6 +173,7 @@ func (l *polling) advance() owner {
 			return ownGoroutine
 		}
 		l.conn.Out.endLoan()
+		l.conn.In.endPipeline()
 		if l.drained {
 			l.conn.Out.debt.endPipeline()
 			if l.state.CompareAndSwap(owned, idle) {

@@ -45,6 +45,9 @@ func (w *Replies) relay(req *request, reply *route.LongReply) {
 	req.away = true
 	req.Stats.Forwarded()
 	out.end(req)
+	if req.Write {
+		w.noteWrite(req)
+	}
 	w.session.Invalidate(req.keys)
 }
 

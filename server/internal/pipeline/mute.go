@@ -3,6 +3,8 @@ package pipeline
 import (
 	"bytes"
 
+	"diskv/internal/redis/settle"
+	"diskv/replica"
 	"diskv/server/internal/command"
 )
 
@@ -24,6 +26,29 @@ func (m *mute) advance() {
 
 // drops reports whether the reply that is being written is needed by nobody.
 func (w *Replies) drops() bool { return w.mute.silent && !w.capturing }
+
+// endIfMuted closes the connection in place of an error that the client would neither get nor expect. Only the earlier replies
+// leave, because a later one would pass for the proof that the command has run. Pollers answer no such error.
+func (w *Replies) endIfMuted(reply []byte) {
+	if !w.mute.silent || !settle.IsOwnError(reply) || w.conn.Closed() {
+		return
+	}
+	if settle.IsFullMemory(reply) && w.hasMaxmemory() {
+		return
+	}
+	w.member.Node.Logger().Warn("a command has failed under CLIENT REPLY OFF or SKIP, so its connection was closed",
+		"client", w.session.Addr, "error", command.ErrorText(reply))
+	w.out.LockWriter()
+	w.send()
+	w.conn.HangUp()
+}
+
+// hasMaxmemory reports whether the group has the setting with which Redis, too, drops muted writes. It waits for the event loop.
+func (c *client) hasMaxmemory() bool {
+	var maxmemory int64
+	err := c.member.Node.Do(func(r *replica.Replica) { _, maxmemory = r.MemoryBounds() })
+	return err == nil && maxmemory != 0
+}
 
 // Enable turns the replies on or off, from that to the current command on.
 func (w *Replies) Enable(on bool) { w.mute = mute{off: !on, silent: !on} }

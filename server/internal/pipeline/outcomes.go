@@ -96,7 +96,7 @@ func (req *request) outcomeOfReply() settle.Outcome {
 
 // isPlainlyAnswered reports whether a request has a reply that changes nothing for the later ones.
 func (req *request) isPlainlyAnswered() bool {
-	return req.step.Action == settle.Answer && !settle.Concerns(req.reply)
+	return req.step.Action == settle.Answer && !settle.IsOwnError(req.reply)
 }
 
 // tryFinishBatch answers the executed part of a batch, unless a reply is large or a request needs more work. Only reads may

@@ -188,9 +188,9 @@ func (o *outflow) end(req *request) {
 		o.out.Truncate(o.start)
 		o.replies.failRequest(&req.Request, refusalFor(req, o.refusal))
 	case !o.left && !o.staged && command.IsError(o.out.Since(o.start)):
-		o.replies.stop.note(o.out.Since(o.start))
-		o.replies.stop.noteRequest(&req.Request, o.out.Since(o.start))
-		o.member.Traffic.CountError(o.out.Since(o.start + 1))
+		refusal := command.ErrorText(o.out.Since(o.start))
+		o.out.Truncate(o.start)
+		o.replies.failRequest(&req.Request, refusal)
 	default:
 		failed = false
 	}

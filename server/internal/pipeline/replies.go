@@ -38,9 +38,7 @@ type Replies struct {
 // Reply appends a RESP3 reply, converted to the client's protocol version.
 func (w *Replies) Reply(resp3 []byte) {
 	if command.IsError(resp3) {
-		w.stop.note(resp3)
-		w.member.Traffic.CountError(resp3[1:])
-		w.droppedError = w.drops()
+		resp3 = w.takeError(resp3)
 	}
 	if w.drops() {
 		return
@@ -50,6 +48,18 @@ func (w *Replies) Reply(resp3 []byte) {
 	} else {
 		w.out.AppendRESP2(resp3)
 	}
+}
+
+// takeError lets an error have its effects on the connection, and returns it as the client gets it.
+func (w *Replies) takeError(reply []byte) []byte {
+	w.stop.note(reply)
+	if isFinal := !w.capturing || w.step.answersExec; isFinal {
+		w.endIfMuted(reply)
+		reply = w.stop.errorBehindWrites(reply)
+	}
+	w.member.Traffic.CountError(reply[1:])
+	w.droppedError = w.drops()
+	return reply
 }
 
 // Fail appends an error, whose text begins with its code.
@@ -128,9 +138,19 @@ func (w *Replies) complete(req *request, now time.Duration) {
 		w.stop.noteRequest(&req.Request, req.reply)
 	}
 	w.count(req, now, size, failed)
-	req.reply, req.adopted = nil, false
 	if req.Write {
 		w.wrote = max(w.wrote, req.slot)
+	}
+	if req.Write && !invitesRetry(req.reply) {
+		w.noteWrite(req)
+	}
+	req.reply, req.adopted = nil, false
+}
+
+// noteWrite follows the reply to a write that may have run. The steps of other handlers than EXEC are safe to repeat.
+func (w *Replies) noteWrite(req *request) {
+	if !w.capturing || req.Spec == command.Transaction {
+		w.stop.wroteIn = w.conn.In.Pipeline()
 	}
 }
 

@@ -12,6 +12,7 @@ type stop struct {
 	client
 	settle.Stop
 	redirects settle.Redirects
+	wroteIn   uint64 // the last pipeline in which a write may have run, by [conn.Input.Pipeline]; 0: none
 }
 
 // IsActive reports whether the stop may refuse a request.
@@ -42,6 +43,15 @@ func (s *stop) note(reply []byte) {
 	if ends := s.Note(s.caller(), reply, s.member.Node.Uptime()); ends {
 		s.conn.Quit()
 	}
+}
+
+// errorBehindWrites returns an error in the form that is safe behind the earlier commands of its pipeline. The stop has
+// noted the original, so it still refuses the later writes.
+func (s *stop) errorBehindWrites(reply []byte) []byte {
+	if s.wroteIn != s.conn.In.Pipeline() || s.session.InExec || !s.caller().SeesOneServer() {
+		return reply
+	}
+	return settle.BehindWrite(reply)
 }
 
 // noteRequest follows note if the error answers a request.

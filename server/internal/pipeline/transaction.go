@@ -231,14 +231,15 @@ func onlyForStore(tx *session.Transaction) bool { return tx.Count == tx.Queue.Le
 
 // streamedStep lets the long reply of such a transaction leave in parts, although its handler waits for it.
 type streamedStep struct {
-	streams          bool // it may
+	answersExec      bool // the step is such a transaction
+	streams          bool // its reply may leave in parts
 	streamed, failed bool // the reply was that of a long read; that has ended with an error
 }
 
 // executeWhole executes and answers such a transaction. It returns false if that was aborted or refused.
 func (p *Pipeline) executeWhole(args [][]byte) (executed bool) {
 	start := p.out.Len()
-	p.replies.step = streamedStep{streams: !p.replies.drops()}
+	p.replies.step = streamedStep{answersExec: true, streams: !p.replies.drops()}
 	p.executeNow(args)
 	step := p.replies.step
 	p.replies.step = streamedStep{}

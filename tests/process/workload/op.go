@@ -109,9 +109,10 @@ func (o *Op) command() []string {
 // refusals are the error codes that guarantee that a command was not executed.
 var refusals = []string{"MOVED", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "MISCONF", "OOM"}
 
-// causeOf returns the code of an error, or that of the reason for which EXEC has discarded its transaction.
-func causeOf(reply resp.ErrorReply) string {
-	reason := strings.TrimPrefix(reply.Error(), "EXECABORT Transaction discarded because of: ")
+// causeOf returns the code of an error, or that of the reason which it quotes.
+func causeOf(text string) string {
+	reason := strings.TrimPrefix(text, "EXECABORT Transaction discarded because of: ")
+	reason = strings.TrimPrefix(reason, "ERR this command was not executed, but an earlier write of its pipeline may have been: ")
 	code, _, _ := strings.Cut(reason, " ")
 	return code
 }
@@ -137,7 +138,7 @@ func (o *Op) setResult(v resp.Value, broken error) error {
 	o.Outcome = OK
 	reply, failed := errors.AsType[resp.ErrorReply](v.Err())
 	switch {
-	case failed && slices.Contains(refusals, causeOf(reply)):
+	case failed && slices.Contains(refusals, causeOf(reply.Error())):
 		o.setFailure(Refused, reply)
 	case failed && o.Verb == Get && isPipeline(o.Key) && strings.HasPrefix(reply.Error(), lostRead):
 		o.setFailure(Refused, reply)

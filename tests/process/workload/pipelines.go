@@ -68,7 +68,7 @@ func checkPipeline(ops []Op) string {
 			return fmt.Sprintf("the append of %q ran after the refusal %q", o.Arg, refusal)
 		case strings.HasPrefix(o.Why, lostRead) && !slices.ContainsFunc(ops[i:], mayHaveRun):
 			return "a read was lost, although no later write of its pipeline has run"
-		case o.Outcome == Refused && invitesRetry(o.Why):
+		case o.Outcome == Refused && verdict.InvitesRetry(causeOf(o.Why)):
 			refusal = o.Why
 		case o.Outcome != OK:
 		case o.Verb == Append && (!ran || o.Number != int64(executed)):
@@ -83,9 +83,4 @@ func checkPipeline(ops []Op) string {
 		return fmt.Sprintf("%q is there twice, or out of order", final[executed])
 	}
 	return ""
-}
-
-func invitesRetry(why string) bool {
-	code, _, _ := strings.Cut(why, " ")
-	return code == verdict.ClusterDown || code == verdict.TryAgain || code == verdict.Loading
 }
