@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
+	"diskv/internal/redis/settle"
 	"diskv/internal/redis/verdict"
 )
 
@@ -198,6 +199,8 @@ func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
 	case cmd.outcome == executed && isError(reply):
 		c.counts.Unknown++
 		return errNotFetched
+	case c.behindWrite:
+		return settle.BehindWrite(reply)
 	}
 	return reply
 }

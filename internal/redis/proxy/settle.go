@@ -191,7 +191,7 @@ func (c *Conn) giveUp(code, cause string) {
 	for doubtful > 0 && !c.queue[doubtful-1].mayHaveRun() {
 		doubtful--
 	}
-	if doubtful > 0 {
+	if doubtful > 0 || c.behindWrite && verdict.InvitesRetry(code) {
 		code = "ERR" // a library would repeat the whole pipeline after CLUSTERDOWN
 	}
 	unknown := resp.AppendError(nil, verdict.UnknownResult+" the command may have been executed: "+cause)
