@@ -46,7 +46,10 @@ func (c *Conn) offerEnd() (ends bool) {
 
 // withdrawEnd follows each read. It returns false if the sweeper has closed the connection, so that the bytes must not run.
 func (c *Conn) withdrawEnd() (open bool) {
-	return c.role.offer.Load() == notOffered || c.role.offer.Swap(notOffered) != taken
+	if c.role.offer.Load() == notOffered {
+		return true
+	}
+	return c.role.offer.Swap(notOffered) != taken
 }
 
 // CloseToldReplica ends the connections that take this member for a replica, as soon as each is between two commands. Only the
