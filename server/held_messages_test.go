@@ -32,6 +32,8 @@ func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
 			for _, i := range []int{1, 3, 6, 7} {
 				require.Contains(t, replies[i], held)
 			}
+			g.start(1 - leader)
+			g.awaitReady()
 			require.Equal(t, "1", c.do("PUBLISH c later"))
 			require.Contains(t, subscriber.next(), "later")
 		})

@@ -391,7 +391,7 @@ func TestKeyspaceNotificationsOnAnIdleGroup(t *testing.T) {
 	})
 }
 
-// The member has a subscriber before it gets the entries that it has missed.
+// The member has a subscriber before it gets the entries that it has missed. It cannot tell whether they are older than the subscription.
 func TestARestartedMemberRepeatsNoMessage(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -410,6 +410,8 @@ func TestARestartedMemberRepeatsNoMessage(t *testing.T) {
 		g.start(1)
 		g.awaitReady()
 		g.AwaitEven()
+		s.requireClosed()
+		s = g.subscriber(2, "SUBSCRIBE a")
 		publish("new")
 		s.awaitPayload("new")
 	})

@@ -91,7 +91,7 @@ func TestAReplicaMissesAGivenUpMessageThatArrivesLate(t *testing.T) {
 			require.Equal(t, "0", sibling.args("DISKV.REPLICATE", string(turn.Append(nil)), "PUBLISH", "a", payload))
 		}
 		second := resume.Turn{Publisher: 1, Number: 2}
-		second.GiveUp(1)
+		second.Unanswered.Add(1)
 		relay(second, "second")
 		relay(resume.Turn{Publisher: 1, Number: 1}, "first")
 		relay(resume.Turn{}, "without a proxy")

@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/resume"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/bubble"
@@ -59,30 +58,6 @@ func TestAMemberWithoutSignsOfLifeDelaysNotEvenTheFirstCommand(t *testing.T) {
 				return strings.Contains(c.do("DISKV.ROUTES IDENTITY"), `"unheard" "`+strconv.Itoa(frozen))
 			}
 			require.Eventually(t, isUnheard, patience, 100*time.Millisecond)
-		})
-	}
-}
-
-func TestOnlyAMemberThatIsCutOffFromItsLeaderLetsItsProxiesLeaveBeforeItAnswers(t *testing.T) {
-	t.Parallel()
-	if bubble.Real {
-		t.Skip("it needs virtual time")
-	}
-	for _, fromLeader := range []bool{true, false} {
-		bubble.Test(t, func(t *testing.T) {
-			g := waitingGroup(t)
-			here, silent := g.leader(), g.follower()
-			if fromLeader {
-				here, silent = silent, here
-			}
-			proxy := g.dial(here)
-			proxy.do("DISKV.RELAY token")
-			g.interceptAfter(silent, make(chan struct{}))
-			turn := resume.Turn{Publisher: 1, Number: 1}
-			begun := time.Now()
-			require.Equal(t, "0", proxy.args("DISKV.AWAITED", string(turn.Append(nil)), "PUBLISH", "c", "m"))
-			require.Equal(t, fromLeader, time.Since(begun) > answerWait*3/2, time.Since(begun))
-			requireQuick(t, proxy, answerWait/2, "PUBLISH c m")
 		})
 	}
 }

@@ -69,7 +69,7 @@ It serves a single group, and no sharded cluster. On SIGTERM it finishes the com
 	f.StringVar(&o.tlsFiles.Cert, "tls-cert-file", "", "PEM `file` with a client certificate, for members with --tls-auth-clients")
 	f.StringVar(&o.tlsFiles.Key, "tls-key-file", "", "PEM `file` with the key of that certificate")
 	f.DurationVar(&o.Patience, "max-wait", proxy.DefaultPatience, "`duration` for which commands wait for a group that is down, before they get an error")
-	f.BoolVar(&o.CloseOnGap, "close-on-gap", false, "close the connection of a subscriber that may have missed messages in a failover")
+	f.BoolVar(&o.CloseOnGap, "close-on-gap", true, "close the connection of a subscriber that may have missed messages")
 	f.IntVar(&o.MaxClients, "max-clients", sidecar.DefaultMaxClients, "maximum `number` of client connections")
 	f.Int64Var(&o.MaxBuffers, "max-buffers", proxy.DefaultMaxBuffers, "memory in `bytes` for unanswered commands and unread replies")
 	f.DurationVar(&o.ShutdownTimeout, "shutdown-timeout", sidecar.DefaultShutdownTimeout, "`duration` that the commands in flight get after SIGTERM")

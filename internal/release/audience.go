@@ -23,3 +23,7 @@ const ReplicatedMessages = Seventh
 
 // MessagesAfterUpgrades turns replicate-publish on when a group rises to it.
 const MessagesAfterUpgrades = Eighth
+
+// RecoveredMessages lets a member fetch the plain messages that it lacks from the others, and close its subscribers if nobody has them.
+// A member also knows a message that a proxy sends for the second time.
+const RecoveredMessages = Eighth

@@ -351,7 +351,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Subscribers behind the proxy {{ $labels.instance }} may have missed messages."
-          description: Let them read their state again. With --close-on-gap they lose their connections instead, as with Redis.
+          description: The proxy closes their connections, as a failure of Redis would. Check that they have connected again.
 
       - alert: DiskvProxyUnprotected
         expr: diskv_proxy_exactly_once == 0 and diskv_proxy_ready == 1

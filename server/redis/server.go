@@ -18,6 +18,7 @@ import (
 	"unsafe"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/resume"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
@@ -72,6 +73,7 @@ type Server struct {
 	settings    *settings.Values
 	limits      *limits.Limits
 	broker      *pubsub.Broker
+	recovery    *pubsub.Recovery
 	subscribers *pubsub.Counts
 	monitors    tracer.Monitors
 	tracked     tracking.Counts
@@ -101,6 +103,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.broker = pubsub.NewBroker(o.MaxMemoryBytes, srv.memory)
 	srv.broker.OnAnnouncement(handlers.Announcer(router))
+	srv.recovery = pubsub.NewRecovery(srv.broker, router)
 	srv.openServices()
 	if err := srv.openPool(); err != nil {
 		return nil, err
@@ -111,6 +114,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	}
 	srv.background.Go(func() { srv.pool.Sweep(srv.eachSecond) })
 	srv.background.Go(func() { srv.broker.Run(srv.pool.Closed(), srv.relayLogged) })
+	srv.background.Go(func() { srv.recovery.Run(srv.pool.Closed()) })
 	srv.background.Go(func() { srv.replicas.Run(srv.pool.Closed()) })
 	srv.background.Go(func() { srv.onCall.Run(srv.pool.Closed()) })
 	srv.background.Go(srv.handlers.WatchViews)
@@ -198,7 +202,7 @@ func (srv *Server) openParts() error {
 		Options: srv.opts, Commands: srv.commands, Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Pipelines: srv.pipelines,
 		Cursors: srv.pipelines.Cursors, OnCall: srv.onCall,
 		Admin: srv.admin, Monitor: monitor.New(srv.node, srv.router, srv.metrics, srv), Replicas: srv.replicas, Users: srv.users, Denials: srv.aclLog,
-		Broker: srv.broker, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: srv.openTracking(),
+		Broker: srv.broker, Recovery: srv.recovery, Subscribers: srv.subscribers, Monitors: &srv.monitors, Tracking: srv.openTracking(),
 	}
 	return nil
 }
@@ -248,12 +252,9 @@ func (srv *Server) traceScripts(r *replica.Replica) {
 	}
 }
 
-// relayLogged sends the publications of logged commands to the members of all other groups.
-func (srv *Server) relayLogged(logged []kv.Publication) {
-	others := srv.router.OtherGroups()
-	for _, p := range logged {
-		srv.router.RelayLater(others, resp.AppendCommand(nil, []byte("PUBLISH"), p.Channel, p.Payload))
-	}
+// relayLogged sends the publication of a logged command to the members of all other groups.
+func (srv *Server) relayLogged(p kv.Publication, label resume.Label) {
+	srv.router.RelayLater(srv.router.OtherGroups(), pipeline.AppendRelayed(nil, nil, label, []byte("PUBLISH"), p.Channel, p.Payload))
 }
 
 func (srv *Server) eachSecond() {

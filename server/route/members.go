@@ -32,6 +32,16 @@ func (v *View) Addrs(members paxos.Members) (addrs []string) {
 	return addrs
 }
 
+// otherVoters returns the addresses of the other voters, and how many of them make a majority with this member.
+func (v *View) otherVoters() (addrs []string, needed int) {
+	voters := v.Members.Voters
+	needed = voters.Size()/2 + 1
+	if voters.Has(v.self) {
+		needed--
+	}
+	return v.Addrs(voters.Without(v.self)), needed
+}
+
 // roster returns the addresses of the voters by id. Other places are empty.
 func (v *View) roster() []string {
 	addrs := make([]string, v.Members.Voters.Span())

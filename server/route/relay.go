@@ -17,10 +17,10 @@ import (
 //  1. A member gets each message at most once, and in the order of the calls.
 //  2. A publisher waits for the members that answer in time. So it cannot outrun them.
 //  3. Messages without a waiting publisher have a memory limit for each member.
+//  4. A publisher also waits for a majority of its group, and learns which messages have reached none.
 type relays struct {
 	links   *outbound
 	dropped atomic.Int64
-	leftBy  atomic.Int64 // uptime; see [Router.AwaitLeaving]
 
 	mu     sync.Mutex
 	byAddr map[string]*relay
@@ -41,14 +41,34 @@ type relayed struct {
 	command []byte
 	receipt *receipt
 	index   int  // in the receipt
+	awaited bool // its publisher waits for the reply, even if it has a majority
+	votes   bool // its member counts for a majority
 	notice  bool // its loss is not counted
 }
 
+// Envelope has the encoded PUBLISH or SPUBLISH commands for some members. All envelopes of a call have the same messages.
+type Envelope struct {
+	Addrs    []string
+	Commands [][]byte
+}
+
+// Delivery is what has become of a message at the other members.
+type Delivery struct {
+	Receivers int64 // at the members that have answered in time
+	lacks     int   // voters for a majority
+}
+
+// HasMajority reports whether a majority of the group has the message.
+func (d Delivery) HasMajority() bool { return d.lacks <= 0 }
+
 // receipt collects the replies to the commands of one call.
 type receipt struct {
-	receivers []int64 // for each command
-	missing   int     // replies
-	done      chan struct{}
+	deliveries []Delivery // for each message
+	missing    int        // awaited replies
+	done       chan struct{}
+	doubtful   int // messages without a majority
+	open       int // replies of voters that may still come
+	decided    chan struct{}
 }
 
 const (
@@ -65,10 +85,17 @@ const (
 
 func (m *relayed) size() int64 { return int64(relayedBytes + len(m.command)) }
 
-// settle records the reply of a member.
-func (m *relayed) settle(receivers int64) {
-	if r := m.receipt; r != nil {
-		r.receivers[m.index] += receivers
+// settle records the reply of a member, or its failure.
+func (m *relayed) settle(receivers int64, arrived bool) {
+	r := m.receipt
+	if r == nil {
+		return
+	}
+	r.deliveries[m.index].Receivers += receivers
+	if m.votes && !r.isDecided() {
+		r.vote(m.index, arrived)
+	}
+	if m.awaited {
 		r.missing--
 		if r.missing == 0 {
 			close(r.done)
@@ -76,34 +103,58 @@ func (m *relayed) settle(receivers int64) {
 	}
 }
 
+func (r *receipt) isDecided() bool { return r.doubtful == 0 || r.open == 0 }
+
+// vote counts the answer of a voter for a message.
+func (r *receipt) vote(index int, arrived bool) {
+	r.open--
+	if arrived {
+		r.deliveries[index].lacks--
+		if r.deliveries[index].lacks == 0 {
+			r.doubtful--
+		}
+	}
+	if r.isDecided() {
+		close(r.decided)
+	}
+}
+
 // relayPatience is the longest time that a client waits for a silent member.
 func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.RequestTimeout / 10 }
 
-// Relay sends encoded PUBLISH or SPUBLISH commands to members, for their own subscribers.
-// It returns the number of receivers of each message at the members that answer in time.
-func (rt *Router) Relay(addrs []string, commands [][]byte) []int64 {
-	return rt.BeginRelay(addrs, commands)()
-}
-
-// BeginRelay is [Router.Relay] in two steps, of which the first never blocks.
-func (rt *Router) BeginRelay(addrs []string, commands [][]byte) (await func() []int64) {
-	r := &receipt{receivers: make([]int64, len(commands)), done: make(chan struct{})}
-	awaits := rt.queueRelayed(addrs, commands, relayed{receipt: r})
-	return func() []int64 {
-		if awaits {
-			rt.awaitMembers(r.done, func() []string { return rt.relays.owing(addrs, r) })
-		}
-		receivers, late := rt.relays.endWait(addrs, r)
-		for _, addr := range late {
+// BeginRelay sends messages to members, for their own subscribers. It never blocks. await returns what has become of each message.
+func (rt *Router) BeginRelay(envelopes []Envelope) (await func() []Delivery) {
+	r, addrs := rt.queueAwaited(envelopes)
+	return func() []Delivery {
+		deadline := time.Now().Add(rt.opts.Replica.RequestTimeout)
+		rt.awaitMembers(r.done, func() []string { return rt.relays.owing(addrs, r) })
+		for _, addr := range rt.relays.markLate(addrs, r) {
 			rt.noteSilence(addr)
 		}
-		return receivers
+		rt.awaitDecision(r, deadline)
+		rt.relays.mu.Lock()
+		defer rt.relays.mu.Unlock()
+		return slices.Clone(r.deliveries)
+	}
+}
+
+// awaitDecision waits until each message has a majority, or can get none.
+func (rt *Router) awaitDecision(r *receipt, deadline time.Time) {
+	select {
+	case <-r.decided:
+		return
+	default:
+	}
+	select {
+	case <-r.decided:
+	case <-time.After(time.Until(deadline)):
+	case <-rt.ctx.Done():
 	}
 }
 
 // owes reports whether a receipt lacks a reply of the member.
 func (to *relay) owes(r *receipt) bool {
-	return r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r })
+	return r.missing > 0 && slices.ContainsFunc(to.queue, func(m relayed) bool { return m.receipt == r && m.awaited })
 }
 
 // owing returns the members that still owe a reply.
@@ -113,8 +164,8 @@ func (all *relays) owing(addrs []string, r *receipt) []string {
 	return slices.DeleteFunc(slices.Clone(addrs), func(addr string) bool { return !all.byAddr[addr].owes(r) })
 }
 
-// endWait marks the members that still owe a reply as late. It returns the receivers so far, and those members.
-func (all *relays) endWait(addrs []string, r *receipt) (receivers []int64, late []string) {
+// markLate marks the members that still owe a reply as late, and returns them.
+func (all *relays) markLate(addrs []string, r *receipt) (late []string) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	for _, addr := range addrs {
@@ -123,17 +174,17 @@ func (all *relays) endWait(addrs []string, r *receipt) (receivers []int64, late 
 			late = append(late, addr)
 		}
 	}
-	return slices.Clone(r.receivers), late
+	return late
 }
 
-// RelayLater is like [Router.Relay] for one command, but does not wait.
+// RelayLater is like [Router.BeginRelay] for one command, for which nobody waits.
 func (rt *Router) RelayLater(addrs []string, command []byte) {
-	rt.queueRelayed(addrs, [][]byte{command}, relayed{})
+	rt.queueUnawaited(addrs, relayed{command: command})
 }
 
 // RelayNotice is [Router.RelayLater] for a command that is no message, but must keep its place among them.
 func (rt *Router) RelayNotice(addrs []string, command []byte) {
-	rt.queueRelayed(addrs, [][]byte{command}, relayed{notice: true})
+	rt.queueUnawaited(addrs, relayed{command: command, notice: true})
 }
 
 // Unrelayed returns the number of messages that may have missed another member.
@@ -146,36 +197,87 @@ func (all *relays) countLoss(m *relayed) {
 	}
 }
 
-// queueRelayed queues commands like a model, and returns whether its receipt expects replies.
-func (rt *Router) queueRelayed(addrs []string, commands [][]byte, model relayed) bool {
-	all, r := &rt.relays, model.receipt
+// queueAwaited queues the messages of a publisher, and returns their receipt and their members.
+func (rt *Router) queueAwaited(envelopes []Envelope) (r *receipt, addrs []string) {
+	voters, needed := rt.View().otherVoters()
+	r = &receipt{done: make(chan struct{}), decided: make(chan struct{})}
+	r.deliveries = slices.Repeat([]Delivery{{lacks: needed}}, len(envelopes[0].Commands))
+	if needed > 0 {
+		r.doubtful = len(r.deliveries)
+	}
+	all := &rt.relays
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.closed {
-		return false
-	}
-	for _, addr := range addrs {
-		if all.byAddr[addr] == nil {
-			all.byAddr[addr] = &relay{}
-		}
-		to := all.byAddr[addr]
-		for i, command := range commands {
-			m := relayed{command: command, index: i, notice: model.notice}
-			if r != nil && !to.late && !to.silent {
-				m.receipt = r
-				r.missing++
-			} else if to.bytes >= rt.opts.MaxMemoryBytes/relayShare {
-				all.countLoss(&m)
-				continue
+	needsLate := all.countTimely(voters) < needed
+	for _, e := range envelopes {
+		addrs = append(addrs, e.Addrs...)
+		for _, addr := range e.Addrs {
+			m := relayed{receipt: r, awaited: all.to(addr).isTimely(), votes: slices.Contains(voters, addr)}
+			for m.index, m.command = range e.Commands {
+				rt.queue(addr, m, m.awaited || m.votes && needsLate)
 			}
-			to.queue, to.bytes = append(to.queue, m), to.bytes+m.size()
-		}
-		if !to.running {
-			to.running = true
-			rt.tasks.Go(func() { rt.runRelay(addr, to) })
 		}
 	}
-	return r != nil && r.missing > 0
+	if r.missing == 0 {
+		close(r.done)
+	}
+	if r.isDecided() {
+		close(r.decided)
+	}
+	return r, addrs
+}
+
+func (rt *Router) queueUnawaited(addrs []string, m relayed) {
+	rt.relays.mu.Lock()
+	defer rt.relays.mu.Unlock()
+	for _, addr := range addrs {
+		rt.queue(addr, m, false)
+	}
+}
+
+// queue adds a command for a member. One whose publisher waits for it needs no limit. The caller holds the lock.
+func (rt *Router) queue(addr string, m relayed, exceedsLimit bool) {
+	all, to := &rt.relays, rt.relays.to(addr)
+	if all.closed {
+		return
+	}
+	if !exceedsLimit && to.bytes >= rt.opts.MaxMemoryBytes/relayShare {
+		all.countLoss(&m)
+		return
+	}
+	to.queue = append(to.queue, m)
+	to.bytes += m.size()
+	if m.awaited {
+		m.receipt.missing++
+	}
+	if m.votes {
+		m.receipt.open++
+	}
+	if !to.running {
+		to.running = true
+		rt.tasks.Go(func() { rt.runRelay(addr, to) })
+	}
+}
+
+// to returns the queue for a member. The caller holds the lock.
+func (all *relays) to(addr string) *relay {
+	to := all.byAddr[addr]
+	if to == nil {
+		to = &relay{}
+		all.byAddr[addr] = to
+	}
+	return to
+}
+
+func (to *relay) isTimely() bool { return !to.late && !to.silent }
+
+func (all *relays) countTimely(addrs []string) (n int) {
+	for _, addr := range addrs {
+		if all.to(addr).isTimely() {
+			n++
+		}
+	}
+	return n
 }
 
 // runRelay sends the commands for a member until none is left.
@@ -212,20 +314,21 @@ func (all *relays) next(to *relay) (commands [][]byte) {
 func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	remove := func(receivers int64) {
-		to.queue[0].settle(receivers)
-		to.bytes -= to.queue[0].size()
-		to.queue[0], to.queue = relayed{}, to.queue[1:]
+	remove := func(reply resp.Value) {
+		first, arrived := &to.queue[0], reply.Kind == resp.KindInt
+		if !arrived {
+			all.countLoss(first)
+		}
+		first.settle(reply.Int, arrived)
+		to.bytes -= first.size()
+		*first = relayed{}
+		to.queue = to.queue[1:]
 	}
 	for i := range replies {
-		if replies[i].Kind != resp.KindInt {
-			all.countLoss(&to.queue[0])
-		}
-		remove(replies[i].Int)
+		remove(replies[i])
 	}
 	for failed && len(to.queue) > 0 {
-		all.countLoss(&to.queue[0])
-		remove(0)
+		remove(resp.Value{})
 	}
 	to.late = failed || !timely || to.late && to.bytes > relayWindow
 }
@@ -235,39 +338,3 @@ func (all *relays) close() {
 	defer all.mu.Unlock()
 	all.closed = true
 }
-
-// AskSiblings is [Router.AskMembers] for the other members of the group.
-func (rt *Router) AskSiblings(args [][]byte) []resp.Value { return rt.AskMembers(rt.Siblings(), args) }
-
-// AskMembers asks other members about their own clients, as with PUBSUB. A member that does not
-// answer in time, or is silent already, has a zero reply.
-func (rt *Router) AskMembers(addrs []string, args [][]byte) []resp.Value {
-	replies := make([]resp.Value, len(addrs))
-	var asking sync.WaitGroup
-	for i, addr := range addrs {
-		if !rt.relays.isSilent(addr) {
-			asking.Go(func() { replies[i] = rt.askMember(addr, args) })
-		}
-	}
-	asking.Wait()
-	return replies
-}
-
-func (rt *Router) askMember(addr string, args [][]byte) (reply resp.Value) {
-	ctx, cancel := context.WithCancel(rt.ctx)
-	deadline, done := time.Now().Add(rt.relayPatience()), make(chan struct{})
-	go func() {
-		defer close(done)
-		reply, _ = rt.relays.links.call(ctx, addr, args)
-	}()
-	ended := rt.awaitMembers(done, func() []string { return []string{addr} })
-	cancel()
-	<-done
-	if !ended && reply.Kind == 0 && time.Since(deadline) < ownStall {
-		rt.noteSilence(addr)
-	}
-	return reply
-}
-
-// ownStall is the delay of a timeout that shows that this member has stood still, and not the other one.
-const ownStall = 100 * time.Millisecond

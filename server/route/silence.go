@@ -54,7 +54,6 @@ func (rt *Router) awaitMembers(done <-chan struct{}, owing func() []string) bool
 // noteSilence leaves a member out until it answers.
 func (rt *Router) noteSilence(addr string) {
 	if rt.relays.setSilent(addr, true) {
-		rt.relays.leftBy.Store(int64(rt.node.Uptime() + leavingTime))
 		rt.spawn(func() {
 			rt.awaitAnswer(addr)
 			rt.relays.setSilent(addr, false)
@@ -62,23 +61,32 @@ func (rt *Router) noteSilence(addr string) {
 	}
 }
 
-// leavingTime is the time in which a proxy leaves a member that has lost its leader, if another one is ready.
-const leavingTime = time.Second
-
-// AwaitLeaving delays the answer to a proxy's message while this member has just been cut off from its leader, or as the leader from
-// all others. With that answer, the message would count as delivered, and would follow those that its publisher sends to the next member.
-func (rt *Router) AwaitLeaving() {
-	for rt.node.Uptime() < time.Duration(rt.relays.leftBy.Load()) && rt.isCutOff() {
-		time.Sleep(lookInterval)
+// LacksMajority reports whether this member has no leader, and reaches too few voters for an election.
+func (rt *Router) LacksMajority() bool {
+	v := rt.View()
+	if v.Known {
+		return false
 	}
+	_, needed := v.otherVoters()
+	connected := v.Addrs(v.Members.Voters.Without(v.self).Where(rt.connected))
+	return len(rt.Answering(connected)) < needed
 }
 
-func (rt *Router) isCutOff() bool {
-	v := rt.View()
-	if v.following {
-		return rt.relays.isSilent(v.Addr(v.Leader))
+// AwaitMajority waits while this member lacks one, for as long as a write would wait for a leader. It returns false if that was in
+// vain, or if the client has given up.
+func (rt *Router) AwaitMajority(givenUp func() bool) bool {
+	deadline := time.Now().Add(rt.opts.Replica.RequestTimeout)
+	for rt.LacksMajority() {
+		select {
+		case <-time.After(lookInterval):
+		case <-rt.ctx.Done():
+			return false
+		}
+		if givenUp() || time.Now().After(deadline) {
+			return false
+		}
 	}
-	return !v.Known || len(rt.Answering(rt.Siblings())) == 0
+	return true
 }
 
 // maxProbePause is the longest time between two questions to a silent member that refuses them.
@@ -113,11 +121,9 @@ func (rt *Router) awaitAnswer(addr string) {
 func (all *relays) setSilent(addr string, silent bool) (changed bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.byAddr[addr] == nil {
-		all.byAddr[addr] = &relay{}
-	}
-	changed = all.byAddr[addr].silent != silent
-	all.byAddr[addr].silent = silent
+	to := all.to(addr)
+	changed = to.silent != silent
+	to.silent = silent
 	return changed
 }
 

@@ -43,7 +43,6 @@ type sidecar struct {
 	reclaimed bool // one has
 
 	impatience *impatience
-	unanswered map[string]bool   // the payloads of the plain messages that the proxy has given up
 	brokers    map[*node]*broker // of the last process; nil: the run has no pub/sub
 	gaps       int64             // that the proxy had counted before the present event
 }

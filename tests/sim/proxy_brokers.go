@@ -13,8 +13,8 @@ import (
 	"diskv/kv"
 )
 
-// Each process has a broker around the ring of package resume. Plain messages travel between the brokers in order, but may be lost.
-// Logged ones come from the store. A payload is the name of its stream, a colon, and its number in that stream.
+// Each process has a broker around the ring of package resume. Plain messages travel between the brokers in order, but may be lost,
+// and a broker with subscribers then fetches them. Logged ones come from the store. A payload is the name of its stream, a colon, and its number in that stream.
 
 // broker is the pub/sub of one process.
 type broker struct {
@@ -22,6 +22,7 @@ type broker struct {
 	at        *node
 	process   int
 	ring      *resume.Ring
+	turns     resume.Turns
 	limit     int64 // of its memory
 	store     *kv.Store
 	last      resume.ID                 // of the log
@@ -45,7 +46,7 @@ func (s *sidecar) brokerOf(n *node) *broker {
 		return b
 	}
 	b = &broker{
-		s: s, at: n, process: n.process, ring: resume.NewRing(resume.FirstProcess + resume.Source(s.dice.Uint64()>>1)), limit: 1 << 20,
+		s: s, at: n, process: n.process, ring: resume.NewRing(resume.NewProcess(s.dice.Uint64())), limit: 1 << 20,
 		seen: map[string]int{}, published: map[string]int{}, arrival: map[*broker]time.Duration{},
 	}
 	if s.dice.chance(0.15) {
@@ -85,11 +86,56 @@ func (b *broker) tick() {
 	b.followers = slices.DeleteFunc(b.followers, func(l *link) bool { return l.ended })
 	b.ring.Tick(b.limit)
 	b.report()
-	for _, id := range b.ring.Witnessed() {
-		b.relay(func(other *broker) {
-			other.ring.Lose(id)
-			other.reportNews()
-		})
+	if len(b.followers) == 0 {
+		return
+	}
+	for _, id := range b.ring.Overdue(b.sightings()) {
+		b.reach(id)
+	}
+}
+
+// witnesses returns the other brokers that answer a question.
+func (b *broker) witnesses() (all []*broker) {
+	b.s.eachBroker(func(other *broker) {
+		if other != b && !b.s.losesCommand() {
+			all = append(all, other)
+		}
+	})
+	return all
+}
+
+func (s *sidecar) losesCommand() bool { return !s.w.calm && s.dice.chance(s.harm/5) }
+
+func (b *broker) sightings() (seen []resume.Sighting) {
+	for _, other := range b.witnesses() {
+		other.ring.Want()
+		seen = append(seen, other.ring.Sightings()...)
+	}
+	return seen
+}
+
+// reach fetches the messages of a source up to id, and reports those that nobody has.
+func (b *broker) reach(id resume.ID) {
+	if !b.ring.Lacks(id) {
+		return
+	}
+	for _, other := range b.witnesses() {
+		from, messages := other.ring.Behind(b.ring.Latest(id.Source), 1<<20)
+		b.ring.Skip(from)
+		for _, m := range messages {
+			b.s.w.mark("proxy: message fetched")
+			b.take(*m)
+		}
+	}
+	b.lose(id)
+}
+
+func (b *broker) lose(id resume.ID) {
+	if b.ring.Lacks(id) {
+		b.ring.Introduce(id.Source)
+		b.reportNews()
+		b.ring.Lose(id)
+		b.reportNews()
 	}
 }
 
@@ -114,7 +160,8 @@ func (b *broker) announce() {
 		if wanted {
 			other.ring.Want()
 		}
-		other.ring.Lose(own)
+		other.reach(own)
+		other.ring.Hear(resume.Sighting{Latest: own})
 		other.reportNews()
 	})
 }
@@ -124,7 +171,7 @@ func (b *broker) relay(arrive func(*broker)) {
 	w := b.s.w
 	for _, n := range w.nodes {
 		other := b.s.brokers[n]
-		if other == nil || other == b || !w.calm && b.s.dice.chance(b.s.harm/5) {
+		if other == nil || other == b || b.s.losesCommand() {
 			continue
 		}
 		b.arrival[other] = max(b.arrival[other]+1, max(w.now, n.paused)+w.net.clientDelay())
@@ -140,28 +187,84 @@ func (b *broker) relay(arrive func(*broker)) {
 func (b *broker) publish(channel string) {
 	b.published[channel]++
 	payload := channel + "@" + strconv.FormatUint(uint64(b.ring.Own().Source), 36) + ":" + strconv.Itoa(b.published[channel])
-	b.spread(resume.Turn{}, channel, payload)
+	b.spread(resume.Turn{}, channel, payload, func(resume.ID, bool) {})
 }
 
-// spread delivers a plain message at all brokers.
-func (b *broker) spread(turn resume.Turn, channel, payload string) {
-	label := resume.Label{ID: b.ring.Next(), Turn: turn}
+// spread delivers a plain message at all brokers. It then tells done whether a majority has it.
+func (b *broker) spread(turn resume.Turn, channel, payload string, done func(_ resume.ID, hasMajority bool)) {
+	label := resume.Label{ID: b.ring.Next(b.ring.Own().Source), Turn: turn}
 	b.deliver(label, channel, payload)
-	b.relay(func(other *broker) { other.deliver(label, channel, payload) })
+	lacking, decided := b.at.rep.Members().Voters.Size()/2, false
+	decide := func() {
+		if !decided && b.at.runs() && b.at.process == b.process {
+			decided = true
+			done(label.ID, lacking <= 0)
+		}
+	}
+	b.relay(func(other *broker) {
+		other.deliver(label, channel, payload)
+		lacking--
+		if lacking == 0 {
+			decide()
+		}
+	})
+	patience := time.Second
+	if lacking == 0 {
+		patience = 0
+	}
+	b.s.w.after(patience, decide)
 }
 
+// publishFor executes the PUBLISH of a relay.
+func (b *broker) publishFor(l *link, turn resume.Turn, channel, payload string) {
+	b.spread(turn, channel, payload, func(id resume.ID, hasMajority bool) {
+		if hasMajority {
+			l.answer([]byte(":1\r\n"))
+			return
+		}
+		b.ring.Abandon(id)
+		l.answer([]byte("-UNKNOWNRESULT no majority\r\n"))
+	})
+}
+
+// deliver takes a message that has come on its usual way.
 func (b *broker) deliver(label resume.Label, channel, payload string) {
-	b.ring.Expect(label.ID)
+	b.reach(label.Previous())
+	if b.turns.Skips(label.Turn) {
+		for _, seen := range b.sightings() {
+			b.reach(seen.Latest)
+		}
+	}
+	b.take(resume.Message{Label: label, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload)})
+}
+
+func (b *broker) take(m resume.Message) {
+	if b.ring.Has(m.ID) {
+		return
+	}
+	b.lose(m.Previous())
+	b.ring.Introduce(m.ID.Source)
 	b.reportNews()
-	stream, number := parsePayload(payload)
+	order := b.turns.Take(m.Turn)
+	if order == resume.Overtaken {
+		b.lose(m.ID)
+		return
+	}
+	lines := strings.Split(string(m.Body), "\r\n")
+	stream, number := parsePayload(lines[3])
 	b.seen[stream] = max(b.seen[stream], number)
-	m := resume.Message{Label: label, Channel: []byte(channel), Body: resp.AppendStrings(nil, channel, payload), Arrived: b.s.w.now}
+	m.Arrived = b.s.w.now
+	m.Copy = order == resume.Doubled
+	b.ring.Add(m, b.limit)
+	if m.Copy {
+		b.s.w.mark("proxy: copy of a message dropped")
+		return
+	}
 	for _, l := range b.followers {
 		if copies := l.subs.appendCopies(nil, &m); len(copies) > 0 {
 			l.answer(copies)
 		}
 	}
-	b.ring.Add(m, b.limit)
 }
 
 func parsePayload(payload string) (stream string, number int) {
@@ -187,6 +290,12 @@ func (s *subscriptions) appendCopies(dst []byte, m *resume.Message) []byte {
 func (l *link) subscribe(prefix relay.Prefix, topic string) {
 	b, s := l.s.brokerOf(l.at), &l.subs
 	b.followStore()
+	if len(b.followers) == 0 {
+		for _, seen := range b.sightings() {
+			b.ring.Hear(seen)
+			b.reach(seen.Latest)
+		}
+	}
 	s.topics = append(s.topics, topic)
 	if s.before == nil {
 		s.before = map[string]map[string]int{}

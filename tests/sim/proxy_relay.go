@@ -148,8 +148,7 @@ func (l *link) take(r *replica.Replica, words [][]byte) {
 	switch {
 	case l.quitting:
 	case string(args[0]) == "PUBLISH":
-		l.s.brokerOf(l.at).spread(prefix.Turn, string(args[1]), string(args[2]))
-		l.answer([]byte(":1\r\n"))
+		l.s.brokerOf(l.at).publishFor(l, prefix.Turn, string(args[1]), string(args[2]))
 	case !bytes.EqualFold(args[0], []byte("PSUBSCRIBE")):
 		l.inbox = append(l.inbox, l.prepare(r, words))
 	case !r.Serves():

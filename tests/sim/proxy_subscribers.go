@@ -14,7 +14,7 @@ import (
 //   - They rise by one, unless the proxy has counted a gap in between. With --close-on-gap they always do.
 //   - No message had reached its member before the subscription.
 //
-// The plain messages of an application pass several members, so only one rule applies: an unanswered one never follows a later one.
+// The plain messages of an application pass several members, and may get UNKNOWNRESULT. So only the first rule applies to them.
 
 var (
 	channels = []string{"news", "notes", "other"}
@@ -50,32 +50,25 @@ func (s *sidecar) startPubSub() {
 	})
 	s.runPublisher()
 	s.runSubscriber()
-	s.unanswered = make(map[string]bool)
 	s.runMessenger()
 }
 
 // messengerStream begins the name of the stream of such an application.
 const messengerStream = "plain"
 
-// runMessenger publishes plain messages. A turn names only the last ones that were given up, so it leaves at the second failure.
+// runMessenger publishes plain messages. It sends each one once, whatever its reply.
 func (s *sidecar) runMessenger() {
 	a := s.connect()
 	a.successor = s.runMessenger
 	stream := messengerStream + strconv.FormatUint(s.dice.Uint64(), 36)
-	number, failures := 0, 0
+	number := 0
 	var next func()
 	next = func() {
-		if failures == 2 {
-			a.leave()
-			return
-		}
 		number++
 		payload := stream + ":" + strconv.Itoa(number)
 		a.send(a.add(nil, "PUBLISH news "+payload, func(reply resp.Value) {
 			if reply.Kind == resp.KindInt && reply.Int == 0 {
-				s.w.mark("proxy: message given up")
-				s.unanswered[payload] = true
-				failures++
+				s.w.fail("%s gets a count that no member has given", payload)
 			}
 		}), next)
 	}
@@ -136,8 +129,8 @@ func (a *application) hear(message resp.Value, gaps int64) {
 	excused := s.core.Status().Gaps > last.gaps && !s.core.CloseOnGap
 	switch {
 	case strings.HasPrefix(stream, messengerStream):
-		if s.unanswered[payload] && number <= last.number {
-			s.w.fail("the subscriber gets the unanswered %s after number %d", payload, last.number)
+		if number == last.number || number < last.number && !excused {
+			s.w.fail("the subscriber gets %s after number %d", payload, last.number)
 		}
 		number = max(number, last.number)
 	case number <= topic.before[stream]:

@@ -37,7 +37,7 @@ func (c *Conn) takeMessage(push, word, rest []byte) {
 	case f.marked:
 		f.held = append(f.held, push...)
 	case !f.resumes:
-		c.send(push)
+		c.passMessage(push)
 	}
 }
 
@@ -59,10 +59,8 @@ func (c *Conn) takeFrame(push []byte) {
 
 func (c *Conn) takeMark(label resume.Label) {
 	f := &c.link.following
-	fresh := c.cursor.Pass(label.ID)
-	inOrder := c.turns.Take(label.Turn)
-	if fresh && inOrder {
-		c.send(f.held)
+	if fresh := c.cursor.Pass(label.ID); fresh {
+		c.passHeld(label.Turn)
 	}
 	if f.replayed {
 		c.dates.note(label.ID.Source, f.publishedBy)
@@ -70,6 +68,34 @@ func (c *Conn) takeMark(label resume.Label) {
 		c.dates.note(label.ID.Source, c.now)
 	}
 	f.dropHeld()
+}
+
+// passHeld passes on the copies of a message, unless the subscriber has got it under another ID.
+func (c *Conn) passHeld(turn resume.Turn) {
+	order := c.turns.Take(turn)
+	if order == resume.Overtaken {
+		c.noteGap()
+	}
+	if order != resume.Doubled {
+		c.passMessage(c.link.following.held)
+	}
+}
+
+// passMessage passes on the copies of a message, unless they lie behind a gap that is about to close the connection.
+func (c *Conn) passMessage(copies []byte) {
+	if !c.absence.gap || !c.CloseOnGap {
+		c.send(copies)
+	}
+}
+
+// ageTurns forgets the publishers that can repeat no message any more. An outage may delay a copy, so it does not count.
+func (c *Conn) ageTurns() {
+	if c.link.phase != serving || !c.members.Ready() {
+		c.turnsAgedAt = c.now
+	} else if c.now-c.turnsAgedAt > resume.KeepTime {
+		c.turnsAgedAt = c.now
+		c.turns.Age()
+	}
 }
 
 // dropHeld forgets the held copies and their age, and keeps only a small buffer.

@@ -7,9 +7,11 @@ import (
 	"diskv/internal/redis/resume"
 )
 
-// With Redis, a subscriber misses messages only if its connection breaks, and some applications rely on that. Behind the proxy it
-// resumes at the next member (following.go). Where that cannot be proved to be whole, it has a gap. Closing its connection then would end
-// the subscribers that never reconnect, so that is a choice.
+// With Redis, a subscriber misses messages only if its connection breaks, and applications rely on that. Behind the proxy it resumes
+// at the next member (following.go). Where that cannot be proved to be whole, it has a gap, and its connection closes.
+//
+// Many subscribers try only a few times to connect again, and then reload what they may have missed. So the proxy closes one only
+// when a member answers again, or when its patience ends.
 
 // absence is the time of a subscriber between two links.
 type absence struct {
@@ -19,15 +21,17 @@ type absence struct {
 	gap     bool     // it may have cost messages
 	counted bool     // that gap, since the last link that could pass on messages
 	asked   []string // the members that lack some of those messages
+
+	servedAt time.Duration // the last tick at which it had a link, and a member was ready
 }
 
-// beginAbsence notes that a link has failed, which may have passed on messages. It may close the connection.
+// beginAbsence notes that a link has failed, which may have passed on messages.
 func (c *Conn) beginAbsence(passedMessages bool) {
 	if c.state.subscriptions() == 0 {
 		return
 	}
 	if !c.absence.begun {
-		c.absence = absence{begun: true, since: c.now}
+		c.absence = absence{begun: true, since: c.now, servedAt: c.absence.servedAt}
 	}
 	c.absence.proved = false
 	c.absence.counted = c.absence.counted && !passedMessages
@@ -36,29 +40,38 @@ func (c *Conn) beginAbsence(passedMessages bool) {
 	}
 }
 
-// watchAbsence counts the gap of a subscriber that has been away for longer than the members keep messages. It returns whether it has.
-func (c *Conn) watchAbsence() (counted bool) {
+// watchAbsence counts the gap of a subscriber that has been away for longer than the members keep messages, and closes one whose
+// patience has ended. Its link may still lead to a member that is cut off. It returns whether it has done either.
+func (c *Conn) watchAbsence() (acted bool) {
 	a := &c.absence
-	if !a.begun || a.gap || c.closing || c.now-a.since <= resume.KeepTime {
+	if c.state.subscriptions() == 0 || !a.begun && (c.members.Ready() || c.members.works()) {
+		a.servedAt = c.now
 		return false
 	}
-	c.noteGap()
+	switch {
+	case c.CloseOnGap && c.now-a.servedAt >= c.Patience:
+		c.noteGap()
+		c.closeAtGap()
+	case a.begun && !a.gap && c.now-a.since > resume.KeepTime:
+		c.noteGap()
+	default:
+		return false
+	}
 	return true
 }
 
-// endAbsence notes that a link is ready for commands. It may close the connection. A caller of Celery is closed only now, because it
-// could not have read its results before.
+// endAbsence notes that a link is ready for commands. It closes a connection that has had a gap meanwhile.
 func (c *Conn) endAbsence() {
 	if c.absence.begun && !c.absence.proved {
 		c.noteGap()
 	}
 	gap := c.absence.gap
-	c.absence = absence{}
+	c.absence = absence{servedAt: c.absence.servedAt}
 	if c.link.cause != "" && len(c.caller.unconfirmed) > 0 {
 		c.caller.delayed = true
 	}
-	if gap && c.awaitsResult() {
-		c.closeCaller()
+	if gap {
+		c.closeAtGap()
 	}
 }
 
@@ -92,10 +105,17 @@ func (c *Conn) noteGap() {
 	}
 	c.absence.gap = c.absence.begun
 	c.absence.counted = c.absence.begun
-	if !c.absence.begun && c.awaitsResult() {
-		c.closeCaller()
+	if !c.absence.begun {
+		c.closeAtGap()
 	}
-	if c.CloseOnGap {
+}
+
+// closeAtGap tells a subscriber that it may have missed messages. A caller of Celery must learn that under any options.
+func (c *Conn) closeAtGap() {
+	switch {
+	case c.awaitsResult():
+		c.closeCaller()
+	case c.CloseOnGap:
 		c.close()
 	}
 }

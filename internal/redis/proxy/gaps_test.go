@@ -1,6 +1,8 @@
 package proxy_test
 
 import (
+	"bytes"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -27,7 +29,11 @@ func TestTheGapOfASubscriberIsCountedOnce(t *testing.T) {
 		publisher.cut()
 		subscriber.cut()
 		subscriber.cut()
+		require.False(t, subscriber.Closed(), "it could not connect again")
+		subscriber.greet()
+		subscriber.answer("subscribe news", push("subscribe", "news", "1"))
 		require.Equal(t, closes, subscriber.Closed())
+		publisher.hears("-UNKNOWNRESULT .*")
 		require.False(t, publisher.Closed())
 		require.EqualValues(t, 1, s.Status().Gaps)
 		require.EqualValues(t, 1, s.Status().Unpublished)
@@ -160,16 +166,95 @@ func TestAGapBehindAnInterruptedReplayCountsToo(t *testing.T) {
 	require.EqualValues(t, 2, s.Status().Gaps)
 }
 
-func TestALongAbsenceIsAGap(t *testing.T) {
+func TestALongAbsenceClosesASubscriberWhenAMemberAnswersAgain(t *testing.T) {
 	s := newScript(t)
 	s.CloseOnGap = true
 	c := s.follower("c")
-	s.states = map[string]string{"a": "dead", "b": "dead", "c": "dead"}
+	s.setAll("dead")
 	c.cut()
-	s.pass(resume.KeepTime - time.Second)
+	s.pass(resume.KeepTime + time.Second)
 	require.False(t, c.Closed())
-	s.pass(2 * time.Second)
+	s.setAll("yes")
+	s.pass(time.Second)
+	c.cut()
+	c.greetFollowing()
+	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(4, 1), push("message", "c", "behind the gap"), mark(5), push("subscribe", "c", "1"))
+	c.hears("")
 	require.True(t, c.Closed())
+}
+
+func TestASubscriberWithoutAReadyMemberClosesWithItsPatience(t *testing.T) {
+	for _, state := range []string{"dead", "no"} {
+		s := newScript(t)
+		s.CloseOnGap = true
+		c := s.follower("c")
+		s.setAll(state)
+		if state == "dead" {
+			c.cut()
+		}
+		s.pass(proxy.DefaultPatience - time.Second)
+		require.False(t, c.Closed(), state)
+		s.pass(2 * time.Second)
+		require.True(t, c.Closed(), state)
+		require.EqualValues(t, 1, s.Status().Gaps)
+	}
+}
+
+func TestASubscriberRepeatsManyChannelsInFewCommands(t *testing.T) {
+	s := newScript(t)
+	c := s.follower("c")
+	const channels = 20_000
+	names, confirmations := make([]string, channels), make([]string, channels)
+	for i := range names {
+		names[i] = strconv.Itoa(i)
+		confirmations[i] = push("subscribe", names[i], "1")
+	}
+	c.Receive([]byte(push(append([]string{"SUBSCRIBE"}, names...)...)))
+	c.answer("SUBSCRIBE .*", confirmations...)
+	c.hears(".*")
+	c.cut()
+	c.greetFollowing()
+	s.settle()
+	requests, _ := c.TakeRequests(nil)
+	require.Less(t, bytes.Count(requests, []byte("subscribe")), 10)
+	require.Greater(t, bytes.Count(requests, []byte("$")), channels)
+}
+
+func TestASubscriberGetsOneCopyOfAMessageAndNoneOutOfOrder(t *testing.T) {
+	s := newScript(t)
+	s.CloseOnGap = true
+	c := s.follower("c")
+	message := func(id uint64, turn resume.Turn) string {
+		return push("message", "c", strconv.FormatUint(turn.Number, 10)) + string(resume.AppendMark(nil, resume.Label{ID: numbered(id), Turn: turn}))
+	}
+	c.answer("", message(2, resume.Turn{Publisher: 7, Number: 2}), message(3, resume.Turn{Publisher: 7, Number: 3}))
+	c.hears(".* 2 .* 3")
+	s.pass(resume.KeepTime)
+	c.answer("", message(4, resume.Turn{Publisher: 7, Number: 2, Unanswered: resume.Span{First: 2, Last: 2}}))
+	require.False(t, c.Closed())
+	c.answer("", message(5, resume.Turn{Publisher: 7, Number: 1}))
+	c.hears("")
+	require.True(t, c.Closed())
+}
+
+func TestAMessageIsRepeatedOnlyWhileItsSubscribersKnowIt(t *testing.T) {
+	for away, reply := range map[time.Duration]string{0: ":1", resume.KeepTime: "-UNKNOWNRESULT .*"} {
+		s := newScript(t)
+		s.level = "0.8"
+		s.pass(proxy.ProbeInterval)
+		c := talk{s.Open(), s}
+		c.say("PUBLISH news m")
+		c.greetFollowing()
+		c.answer("(?s)DISKV.AWAITED .+ PUBLISH news m", "-UNKNOWNRESULT no majority")
+		s.pass(away)
+		c.cut()
+		c.greetFollowing()
+		if away == 0 {
+			c.answer("(?s)DISKV.AWAITED .+ PUBLISH news m", ":1")
+		}
+		c.hears(reply)
+		require.False(t, c.Closed())
+	}
 }
 
 func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
@@ -184,7 +269,8 @@ func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
 		s.pass(proxy.DefaultPatience + time.Second)
 		reply := string(c.TakeOutput(nil))
 		c.Wrote(len(reply))
-		require.Equal(t, reply != ":0\r\n", c.Closed(), "after %s: %q", delay, reply)
+		require.Contains(t, reply, "-UNKNOWNRESULT", "after %s", delay)
+		require.Equal(t, !strings.Contains(reply, "the message may"), c.Closed(), "after %s: %q", delay, reply)
 	}
 }
 
@@ -205,7 +291,7 @@ func TestAMoveAwayFromALowDiskWaitsForAMessage(t *testing.T) {
 }
 
 func TestAMoveWaitsForAMessageOnlyAtAMemberThatWorks(t *testing.T) {
-	for state, reply := range map[string]string{"drained": ":1", "no": ":0"} {
+	for state, reply := range map[string]string{"drained": ":1", "no": "-UNKNOWNRESULT .*"} {
 		s := newScript(t)
 		c := talk{s.Open(), s}
 		c.say("PUBLISH news m")

@@ -125,7 +125,9 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	isLong := interrupts && bytes.Equal(reply, replyLongRead)
 	if lacksSpace || isLong {
 		c.hurryReceipts()
-		for _, later := range c.queue[1:c.sent] {
+	}
+	if interrupts && relay.Code(reply) != verdict.UnknownResult {
+		for _, later := range c.queue[:c.sent] {
 			later.risky = later.risky && !later.message // it has not been published
 		}
 	}
@@ -133,7 +135,7 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	case isLong && c.mayResume():
 		c.skip(reply)
 		return
-	case interrupts && !cmd.risky, cmd.unsettled() && refusesSession(reply):
+	case interrupts && (!cmd.risky || cmd.repeatable), cmd.unsettled() && refusesSession(reply):
 		c.breakLink(errorText(reply))
 		c.trouble.lacksSpace = lacksSpace
 		c.readsLong = c.readsLong || isLong
@@ -199,6 +201,9 @@ func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
 	case cmd.outcome == executed && isError(reply):
 		c.counts.Unknown++
 		return errNotFetched
+	case cmd.unanswered && isError(reply):
+		c.counts.Unpublished++
+		return errMessageUnknown
 	case c.behindWrite:
 		return settle.BehindWrite(reply)
 	}

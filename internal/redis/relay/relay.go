@@ -80,8 +80,8 @@ type Prefix struct {
 	// the messages behind Cursor, for all subscriptions of the relay.
 	Follows bool
 	Cursor  []byte
-	// Turn numbers a PUBLISH, unless it is zero. The proxy closes the relay only if it gives up that message. The member then drops it,
-	// because it would follow later ones of its publisher. So do the proxies that it reaches too late.
+	// Turn numbers a PUBLISH, unless it is zero. The proxy closes the relay only if it repeats that message elsewhere, or gives it
+	// up. The member then drops it, because it would follow later ones of its publisher.
 	Turn resume.Turn
 
 	// Millis replaces the timeout of a blocking command, unless it is 0. The member then announces the

@@ -13,6 +13,7 @@ type Message struct {
 	Channel []byte        // part of Body
 	Body    []byte        // the channel and the payload in RESP
 	Arrived time.Duration // by the clock of the member
+	Copy    bool          // the member has delivered it under another ID, and keeps it only for other members
 }
 
 // entryBytes is the memory of a kept message beside its body, in a slice that is half full.

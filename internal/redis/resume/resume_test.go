@@ -8,14 +8,16 @@ import (
 )
 
 const (
-	own, peer, stranger = FirstProcess, FirstProcess + 1, FirstProcess + 2
+	own, peer, stranger = FirstProcess, FirstProcess + 2, FirstProcess + 4
 	plenty              = 1 << 20
 )
 
 func plain(s Source, number uint64) ID { return ID{s, Seq{Number: number}} }
 
 func publish(r *Ring, id ID, channel string) {
-	r.Expect(id)
+	if previous := (Label{ID: id}).Previous(); r.Lacks(previous) {
+		r.Lose(previous)
+	}
 	r.Add(Message{ID: id, Channel: []byte(channel)}, plenty)
 }
 
@@ -91,7 +93,7 @@ func TestMessagesStayForFiveSecondsWithinTheirMemory(t *testing.T) {
 func TestASkippedMessageIsAGapForThoseWhoLackIt(t *testing.T) {
 	r, behind := keeping()
 	ahead := Cursor{plain(peer, 8)}
-	r.Expect(plain(peer, 9))
+	r.Lose(Label{ID: plain(peer, 9)}.Previous())
 	require.True(t, r.TakeNews())
 	require.True(t, behind.Advance(r.Position()))
 	require.False(t, behind.Advance(r.Position()), "it counts once")
@@ -124,21 +126,24 @@ func TestACursorKeepsABoundedNumberOfFormerSources(t *testing.T) {
 	require.False(t, c.Pass(plain(own+maxSources, 1)))
 }
 
-func TestAMemberWitnessesTheMessagesOfOthersOnceAfterTwoSeconds(t *testing.T) {
-	r := NewRing(own)
-	r.Reach(plain(own, 5))
-	r.Reach(plain(own+1, 7))
-	var witnessed [][]ID
-	for range 4 {
-		r.Tick(plenty)
-		witnessed = append(witnessed, r.Witnessed())
+func TestAnIdleSubscriberNeedsNoPositionForWritesWithoutMessages(t *testing.T) {
+	r, _ := keeping()
+	changes := func(slot uint64) bool {
+		before := r.Version()
+		r.Reach(EndOfSlot(slot))
+		return r.Version() != before
 	}
-	require.Equal(t, [][]ID{nil, nil, {plain(own+1, 7)}, nil}, witnessed)
+	require.True(t, changes(1), "a new process may lack the earlier slots")
+	for range settleTicks {
+		r.Tick(plenty)
+	}
+	require.False(t, changes(2))
+	require.Equal(t, EndOfSlot(2), r.Position()[1].Latest)
 }
 
 func TestAProcessThatEndedBeforeTheAbsenceIsNoGap(t *testing.T) {
 	r := NewRing(own)
-	r.Reach(plain(own+1, 7))
+	publish(r, plain(peer, 7), "a")
 	resume := func() (gap bool) {
 		c := Cursor{plain(own, 0), {Source: Log}}
 		from, _ := r.Replay(c, nil)
@@ -151,29 +156,59 @@ func TestAProcessThatEndedBeforeTheAbsenceIsNoGap(t *testing.T) {
 	require.False(t, resume())
 }
 
-func TestOnlyAMessageThatWasGivenUpAndOvertakenIsOutOfTurn(t *testing.T) {
+func TestOnlyAnUnansweredMessageHasACopy(t *testing.T) {
 	var turns Turns
-	early := func(number uint64) Turn { return Turn{Publisher: 7, Number: number} }
-	later := early(5)
-	later.GiveUp(2)
-	later.GiveUp(3)
-	require.True(t, turns.Take(early(2)), "nothing has overtaken it")
-	require.True(t, turns.Take(later))
-	require.False(t, turns.Take(early(3)))
-	require.True(t, turns.Take(early(1)), "it was answered")
-	require.True(t, turns.Take(Turn{Publisher: 8, Number: 3}))
-	require.True(t, turns.Take(Turn{}))
-	later.GiveUp(5)
-	require.Equal(t, Span{5, 5}, later.GivenUp, "message 4 was answered")
-	for publisher := range uint64(2 * maxPublishers) {
-		turns.Take(Turn{100 + publisher, 2, Span{1, 1}})
+	first := func(number uint64) Turn { return Turn{Publisher: 7, Number: number} }
+	var unanswered Span
+	again := func(number uint64) Turn {
+		unanswered.Add(number)
+		return Turn{7, number, unanswered}
 	}
-	require.LessOrEqual(t, len(turns.recent)+len(turns.older), maxPublishers)
+	require.Equal(t, InOrder, turns.Take(first(2)))
+	require.Equal(t, InOrder, turns.Take(first(3)))
+	require.Equal(t, Doubled, turns.Take(again(2)))
+	require.Equal(t, Doubled, turns.Take(again(3)))
+	require.Equal(t, InOrder, turns.Take(again(4)))
+	require.Equal(t, Doubled, turns.Take(again(3)), "the second link has failed too")
+	require.Equal(t, Doubled, turns.Take(again(4)))
+	require.Equal(t, InOrder, turns.Take(again(5)))
+	require.Equal(t, Doubled, turns.Take(first(4)), "the first copy is late")
+	require.Equal(t, Overtaken, turns.Take(first(1)), "it was answered")
+	require.Equal(t, InOrder, turns.Take(Turn{Publisher: 8, Number: 3}))
+	require.Equal(t, InOrder, turns.Take(Turn{}))
+
+	require.False(t, turns.Skips(first(6)))
+	require.True(t, turns.Skips(first(7)))
+	require.False(t, turns.Skips(Turn{Publisher: 9, Number: 7}), "its earlier messages may be old")
+}
+
+func TestTurnsForgetSilentPublishers(t *testing.T) {
+	var turns Turns
+	turn := Turn{Publisher: 7, Number: 1}
+	turns.Take(turn)
+	turns.Age()
+	require.Equal(t, Doubled, turns.Take(turn))
+	turns.Age()
+	require.Equal(t, InOrder, turns.Take(turn))
+	for publisher := range uint64(3 * maxPublishers) {
+		turns.Take(Turn{Publisher: 100 + publisher, Number: 1})
+	}
+	require.LessOrEqual(t, len(turns.recent)+len(turns.older), 2*maxPublishers)
+}
+
+func TestAReplayLeavesOutCopies(t *testing.T) {
+	r, c := keeping()
+	r.Add(Message{ID: plain(peer, 8), Copy: true}, plenty)
+	publish(r, plain(peer, 9), "a")
+	ids, gap := resumeAt(r, c)
+	require.Equal(t, []ID{plain(peer, 9)}, ids)
+	require.False(t, gap)
 }
 
 var (
 	goldenID       = ID{0x0102030405060708, Seq{9, 10}}
 	goldenTurn     = Turn{13, 16, Span{14, 15}}
+	goldenCrossing = Label{ID: ID{LogOf(1), goldenID.Seq}, After: Seq{11, 12}}
 	goldenPosition = Position{{goldenID, Seq{11, 12}}}
 )
 
@@ -187,7 +222,9 @@ func TestGoldenBytes(t *testing.T) {
 	require.Equal(t, id+id, hex.EncodeToString(Cursor{goldenID, goldenID}.Append(nil)))
 	require.Equal(t, frame("21", "6d"+id), AppendMark(nil, Label{ID: goldenID}))
 	const turn = "0d00000000000000" + "1000000000000000" + "0e00000000000000" + "0f00000000000000"
-	require.Equal(t, frame("53", "6d"+id+turn), AppendMark(nil, Label{goldenID, goldenTurn}))
+	require.Equal(t, frame("53", "6d"+id+turn), AppendMark(nil, Label{ID: goldenID, Turn: goldenTurn}))
+	require.Equal(t, "01000000000000c0"+"0900000000000000"+"0a000000"+"0b00000000000000"+"0c000000", hex.EncodeToString(goldenCrossing.Append(nil)))
+	require.Equal(t, id+"0d00", hex.EncodeToString(AppendSightings(nil, []Sighting{{goldenID, 13}})))
 	require.Equal(t, frame("17", "61"+"0200000000000000"+"1100000000000000"), AppendAge(nil, FirstProcess, 17))
 	require.Equal(t, frame("33", "70"+id+"0b00000000000000"+"0c000000"), goldenPosition.AppendFrame(nil))
 }
@@ -198,8 +235,13 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(goldenPosition[0].Missed.appendSeq(goldenID.Append([]byte{positionKind})))
 	f.Add(append([]byte{ageKind}, "a source+ an age"...))
 	f.Add(goldenTurn.Append(nil))
-	f.Add(Label{goldenID, goldenTurn}.Append(nil))
+	f.Add(Label{ID: goldenID, Turn: goldenTurn}.Append(nil))
+	f.Add(goldenCrossing.Append(nil))
+	f.Add(AppendSightings(nil, []Sighting{{goldenID, 13}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
+		if seen, err := ParseSightings(b); err == nil {
+			require.Equal(t, string(b), string(AppendSightings(nil, seen)))
+		}
 		if turn, err := ParseTurn(b); err == nil {
 			require.Equal(t, b, turn.Append(nil))
 		}

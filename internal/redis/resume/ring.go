@@ -1,6 +1,7 @@
 package resume
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -11,11 +12,12 @@ const (
 	// KeepTime is the least time for which a ring keeps a message, while it has the memory.
 	KeepTime  = 5 * time.Second
 	keepTicks = int64(KeepTime / TickInterval)
-	// witnessTicks is the time after which a message that one member has got is overdue at the others. It leaves time for a replay.
-	witnessTicks = 2
-	// forgetTicks is the silence after which the process of a source counts as ended. A subscriber that was away for that
-	// long has a gap anyway.
-	forgetTicks = 6 * keepTicks
+	// forgetTicks is the silence after which a ring forgets a source.
+	forgetTicks = 600
+	// maxKnown bounds the sources of a ring. Each process of a cluster has up to two.
+	maxKnown = 2048
+	// settleTicks is the time after the start of a process in which it learns where its log begins.
+	settleTicks = 2
 )
 
 // Ring has the progress of each source at one member, and the last messages.
@@ -27,14 +29,19 @@ type Ring struct {
 	wantedUntil int64
 	version     uint64 // of the position
 	news        bool   // the position has a new source, or a new missed message
+	// settledAt is the tick up to which positions follow the log even without messages. A process that has just started lacks the
+	// earlier slots, so only a cursor that has passed them can resume there.
+	settledAt int64
 }
 
 // source is the progress of one source, in which Missed <= dropped <= Latest.
 type source struct {
 	Progress
-	dropped Seq                   // the last message that the history lacks
-	heard   int64                 // tick
-	past    [witnessTicks + 2]Seq // Latest at the last ticks, the newest first
+	dropped Seq   // the last message that the history lacks
+	heard   int64 // tick of its last sign of life
+	lag     lag
+
+	abandoned []Span // in ascending order; only of the member's own sources
 }
 
 // NewRing returns the ring of a process. It keeps nothing until it is wanted.
@@ -45,20 +52,30 @@ func NewRing(own Source) *Ring {
 	return r
 }
 
-// source returns the progress of a source, which has just been heard of.
+// source returns the progress of a source, and adds it if it is new.
 func (r *Ring) source(name Source) *source {
-	s := r.find(name)
-	if s == nil {
-		s = &source{Progress: Progress{Latest: ID{Source: name}}}
-		r.sources = append(r.sources, s)
-		r.version++
-		r.news = true
+	if s := r.find(name); s != nil {
+		return s
 	}
-	if len(r.sources) > maxSources {
-		r.sources = slices.Delete(r.sources, 2, 3)
+	if len(r.sources) >= maxKnown {
+		oldest := slices.MinFunc(r.sources[2:], func(a, b *source) int { return cmp.Compare(a.heard, b.heard) })
+		r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return s == oldest })
 	}
-	s.heard = r.ticks
+	if len(r.sources) >= 2 {
+		r.settledAt = r.ticks + settleTicks
+	}
+	s := &source{Progress: Progress{Latest: ID{Source: name}}, heard: r.ticks}
+	r.sources = append(r.sources, s)
+	r.version++
+	r.news = true
 	return s
+}
+
+// Introduce adds a source if it is new. A position has each source before its first message.
+func (r *Ring) Introduce(name Source) {
+	if name != Unnamed {
+		r.source(name)
+	}
 }
 
 func (r *Ring) find(name Source) *source {
@@ -79,19 +96,28 @@ func (r *Ring) Keeps() bool { return r.ticks < r.wantedUntil }
 // Own returns the ID of the last plain message that was published at this member.
 func (r *Ring) Own() ID { return r.sources[0].Latest }
 
-// Next returns the ID for the next one.
-func (r *Ring) Next() ID {
-	id := r.Own()
+// Latest returns the last message of a source that the ring has got or missed.
+func (r *Ring) Latest(name Source) ID {
+	if s := r.find(name); s != nil {
+		return s.Latest
+	}
+	return ID{Source: name}
+}
+
+// Next returns the ID for the next message of one of the member's own sources.
+func (r *Ring) Next(name Source) ID {
+	id := r.Latest(name)
 	id.Number++
 	return id
 }
 
-// Expect prepares for a message. If the one before it has not come, it never will in its order.
-func (r *Ring) Expect(id ID) {
-	if id.Source >= FirstProcess && id.Number > 0 {
-		id.Number--
-		r.Lose(id)
-	}
+// Lacks reports whether the ring has yet to come as far as a message.
+func (r *Ring) Lacks(id ID) bool { return r.Latest(id.Source).Before(id.Seq) }
+
+// Has reports whether the ring has got a message since its last loss. Those of the log come only once.
+func (r *Ring) Has(id ID) bool {
+	s := r.find(id.Source)
+	return s != nil && id.Source != Log && s.Missed.Before(id.Seq) && !s.Latest.Before(id.Seq)
 }
 
 // Lose notes that a source has come as far as id. The messages that the ring has not got by now are missed.
@@ -105,16 +131,19 @@ func (r *Ring) Lose(id ID) {
 	}
 }
 
-// Reach notes that a source has come as far as id, and that the ring has got all its messages.
+// Reach notes that the log has come as far as id, and that the ring has got all its messages. An idle subscriber need not learn that.
 func (r *Ring) Reach(id ID) {
 	s := r.source(id.Source)
-	if s.Latest.Before(id.Seq) {
-		s.Latest = id
+	if !s.Latest.Before(id.Seq) {
+		return
+	}
+	s.Latest = id
+	if r.ticks < r.settledAt {
 		r.version++
 	}
 }
 
-// Add takes a message behind [Ring.Expect], and keeps it within a limit of bytes. It ignores one that has come late.
+// Add takes a message whose predecessor the ring has got or missed, and keeps it within a limit of bytes. It ignores one that has come late.
 func (r *Ring) Add(m Message, limit int64) {
 	if m.ID.Source == Unnamed {
 		return
@@ -124,6 +153,7 @@ func (r *Ring) Add(m Message, limit int64) {
 		return
 	}
 	s.Latest = m.ID
+	s.heard = r.ticks
 	r.version++
 	if !r.Keeps() {
 		s.dropped = m.ID.Seq
@@ -146,26 +176,15 @@ func (r *Ring) trim(limit int64) {
 // Tick lets a [TickInterval] pass.
 func (r *Ring) Tick(limit int64) {
 	r.ticks++
-	r.sources[0].heard = r.ticks
-	r.sources[1].heard = r.ticks
-	r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return r.ticks-s.heard > forgetTicks })
 	for _, s := range r.sources {
-		copy(s.past[1:], s.past[:])
-		s.past[0] = s.Latest.Seq
-	}
-	r.trim(limit)
-	r.history.dropIndex()
-}
-
-// Witnessed returns the messages of other processes that have become overdue with the last tick, as the last ID of each. The member
-// announces them like its own. Otherwise one that is cut off from only their source would take that for ended, and report no gap.
-func (r *Ring) Witnessed() (ids []ID) {
-	for _, s := range r.sources[2:] {
-		if overdue := s.past[witnessTicks]; overdue != s.past[witnessTicks+1] {
-			ids = append(ids, ID{s.Latest.Source, overdue})
+		isOwn := s.Latest.Source.WithinGroup() == r.Own().Source.WithinGroup()
+		if isOwn || !s.Latest.Source.isProcess() { // a log never ends
+			s.heard = r.ticks
 		}
 	}
-	return ids
+	r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return r.ticks-s.heard > forgetTicks })
+	r.trim(limit)
+	r.history.dropIndex()
 }
 
 // Bytes returns the memory of the kept messages.
@@ -178,14 +197,18 @@ func (r *Ring) TakeNews() bool {
 	return news
 }
 
-// Version changes with the position, and is never 0.
+// Version changes when subscribers need a new position, and is never 0.
 func (r *Ring) Version() uint64 { return r.version }
 
+// shown returns the sources of a position. The oldest processes give way.
+func (r *Ring) shown() []*source {
+	return slices.Concat(r.sources[:2], r.sources[2+max(len(r.sources)-maxSources, 0):])
+}
+
 // Position returns the present position.
-func (r *Ring) Position() Position {
-	p := make(Position, len(r.sources))
-	for i, s := range r.sources {
-		p[i] = s.Progress
+func (r *Ring) Position() (p Position) {
+	for _, s := range r.shown() {
+		p = append(p, s.Progress)
 	}
 	return p
 }
@@ -195,7 +218,7 @@ func (r *Ring) Position() Position {
 func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*Message) {
 	from = r.Position()
 	var passed Cursor
-	for i, s := range r.sources {
+	for i, s := range r.shown() {
 		known := c.find(s.Latest.Source)
 		if known < 0 {
 			continue
@@ -207,7 +230,7 @@ func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*M
 	}
 	from = slices.DeleteFunc(from, func(p Progress) bool { return c.find(p.Latest.Source) < 0 && r.hasEnded(p.Latest.Source) })
 	for m := range r.history.on(channels) {
-		if i := passed.find(m.ID.Source); i >= 0 && passed[i].Before(m.ID.Seq) {
+		if i := passed.find(m.ID.Source); i >= 0 && passed[i].Before(m.ID.Seq) && !m.Copy {
 			messages = append(messages, m)
 		}
 	}

@@ -6,20 +6,22 @@ import (
 	"diskv/internal/wire"
 )
 
-// A publisher that moves leaves its unanswered messages behind, and they may still be on their way, as from a member that is cut off.
-// They must not follow its later ones. So the proxy numbers the messages of each connection, and each one names those that were
-// given up before it. A subscriber that has got such a message gets those no more. No message that a member has answered is dropped.
+// A publisher that moves leaves its unanswered messages behind. Some members may have got them, and they may still be on their way,
+// as from a member that is cut off. So the proxy numbers the messages of each connection, and sends the unanswered ones again under
+// their old numbers. A member, and the proxy of a subscriber, remember the highest number of each publisher, and drop a second copy.
+//
+// A message that was answered has no second copy. If that comes behind a later one, it is not dropped silently: it is a gap.
 
 // Turn is the place of a message among those of one connection of a proxy. Its encoding, with little-endian numbers:
 //
 //	 0  8  publisher
 //	 8  8  number
-//	16  8  first number of GivenUp
-//	24  8  last number of GivenUp
+//	16  8  first number of Unanswered
+//	24  8  last number of Unanswered
 type Turn struct {
-	Publisher uint64 // 0: the message has no turn
-	Number    uint64 // from 1
-	GivenUp   Span   // the last earlier messages without an answer
+	Publisher  uint64 // 0: the message has no turn
+	Number     uint64 // from 1
+	Unanswered Span   // the last messages up to this one whose link has failed before their reply
 }
 
 // Span is a range of numbers. The zero value is empty, because no message has the number 0.
@@ -28,17 +30,19 @@ type Span struct{ First, Last uint64 }
 // TurnBytes is the size of an encoded turn.
 const TurnBytes = 32
 
-// GiveUp adds a message to those that the next turns name.
-func (t *Turn) GiveUp(number uint64) {
-	if t.GivenUp.First == 0 || number != t.GivenUp.Last+1 {
-		t.GivenUp.First = number
+// Add lets the span end at a number. One that neither lies in it nor follows it begins a new span.
+func (s *Span) Add(number uint64) {
+	if s.First == 0 || number < s.First || number > s.Last+1 {
+		s.First = number
 	}
-	t.GivenUp.Last = number
+	s.Last = number
 }
+
+func (s Span) has(number uint64) bool { return s.First <= number && number <= s.Last }
 
 // Append appends the encoding.
 func (t Turn) Append(dst []byte) []byte {
-	for _, n := range [...]uint64{t.Publisher, t.Number, t.GivenUp.First, t.GivenUp.Last} {
+	for _, n := range [...]uint64{t.Publisher, t.Number, t.Unanswered.First, t.Unanswered.Last} {
 		dst = binary.LittleEndian.AppendUint64(dst, n)
 	}
 	return dst
@@ -52,40 +56,79 @@ func ParseTurn(b []byte) (Turn, error) {
 }
 
 func readTurn(r *wire.Reader) Turn {
-	t := Turn{Publisher: r.Uint64(), Number: r.Uint64(), GivenUp: Span{r.Uint64(), r.Uint64()}}
+	t := Turn{Publisher: r.Uint64(), Number: r.Uint64(), Unanswered: Span{r.Uint64(), r.Uint64()}}
 	if t.Publisher == 0 {
 		r.Fail(wire.ErrBadValue)
 	}
 	return t
 }
 
-// maxPublishers is the number of publishers after which [Turns] forgets the older half.
-const maxPublishers = 1 << 10
+// Order is the place of a message among those of its publisher that have come so far.
+type Order uint8
 
-// Turns has the given-up messages that one subscriber knows of. The zero value is ready.
+const (
+	// InOrder is a message that follows all of them.
+	InOrder Order = iota
+	// Doubled is an unanswered message that has come already, or that its proxy has given up before it sent a later one.
+	Doubled
+	// Overtaken is an answered message that comes behind a later one.
+	Overtaken
+)
+
+// maxPublishers is the number of publishers at which [Turns] ages early.
+const maxPublishers = 1 << 16
+
+// Turns has the last turn of each recent publisher. The zero value is ready.
 type Turns struct {
-	recent, older map[uint64]Span // by publisher
+	recent, older map[uint64]lastTurn
 }
 
-// Take takes the turn of a message. It returns false if a later message of its publisher has come first.
-func (all *Turns) Take(t Turn) (inOrder bool) {
+type lastTurn struct {
+	number     uint64
+	unanswered Span
+}
+
+// Take notes the turn of a message, and returns its order.
+func (all *Turns) Take(t Turn) Order {
 	if t.Publisher == 0 {
-		return true
+		return InOrder
 	}
-	givenUp, isRecent := all.recent[t.Publisher]
-	if !isRecent {
-		givenUp = all.older[t.Publisher]
+	switch last := all.last(t.Publisher); {
+	case t.Number > last.number:
+		all.remember(t)
+		return InOrder
+	case t.Number == last.number || t.Unanswered.has(t.Number) || last.unanswered.has(t.Number):
+		return Doubled
 	}
-	if t.GivenUp.Last > givenUp.Last {
-		all.remember(t.Publisher, t.GivenUp)
-	}
-	return t.Number < givenUp.First || t.Number > givenUp.Last
+	return Overtaken
 }
 
-func (all *Turns) remember(publisher uint64, givenUp Span) {
-	if all.recent == nil || len(all.recent) >= maxPublishers/2 {
-		all.older = all.recent
-		all.recent = make(map[uint64]Span)
+// Skips reports whether a message leaves out earlier ones of a known publisher. Its former member may have relayed them too slowly.
+func (all *Turns) Skips(t Turn) bool {
+	last := all.last(t.Publisher)
+	return last.number != 0 && t.Number > last.number+1
+}
+
+func (all *Turns) last(publisher uint64) lastTurn {
+	if last, isRecent := all.recent[publisher]; isRecent {
+		return last
 	}
-	all.recent[publisher] = givenUp
+	return all.older[publisher]
+}
+
+func (all *Turns) remember(t Turn) {
+	if len(all.recent) >= maxPublishers {
+		all.Age()
+	}
+	if all.recent == nil {
+		all.recent = make(map[uint64]lastTurn)
+	}
+	all.recent[t.Publisher] = lastTurn{t.Number, t.Unanswered}
+}
+
+// Age forgets the publishers that have been silent since the call before. Calls must be at least [KeepTime] apart, because a proxy
+// repeats a message for that long.
+func (all *Turns) Age() {
+	all.older = all.recent
+	all.recent = nil
 }

@@ -48,7 +48,7 @@ func (c *Conn) Oldest() *push.Message { return c.Out.pushes.Oldest() }
 // Drop implements [tracking.Conn], and the connection of a subscriber.
 func (c *Conn) Drop() {
 	if c.Out.pushes.Close() {
-		c.pool.Loop.Logger().Warn("a client with CLIENT TRACKING or keyspace events was disconnected, so that it drops its cache: this member has missed changes", "client", c.addr)
+		c.pool.Loop.Logger().Warn("a subscriber or a client with CLIENT TRACKING was disconnected, because this member may have missed messages or changes", "client", c.addr)
 		c.pool.serving.Go(c.HangUp) // closing a TLS connection may block
 	}
 }

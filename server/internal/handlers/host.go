@@ -54,6 +54,7 @@ type Member struct {
 	Denials *auth.Log
 
 	Broker      *pubsub.Broker
+	Recovery    *pubsub.Recovery
 	Subscribers *pubsub.Counts
 	Monitors    *tracer.Monitors
 	Tracking    *tracking.Table // only the event loop uses it

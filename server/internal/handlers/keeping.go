@@ -8,11 +8,11 @@ import (
 	"diskv/server/route"
 )
 
-// The members keep their messages only while a proxy has a subscriber at one of them (package resume). This file has their commands for that.
+// The members keep their messages only while one of them has a subscriber (package resume). This file has their commands for that.
 
 var keepCommand = command.Args("DISKV.MEMBER", "KEEP")
 
-// keeping starts that for the first such subscriber.
+// keeping starts that for the first subscriber of a proxy, at level 0.7.
 type keeping struct{ mu iolock.Mutex }
 
 // begin returns when all members that answer keep their messages, and this one knows their sources. So the subscriber can
@@ -56,6 +56,17 @@ func memberPublished(c *Client, args [][]byte) {
 	}
 	c.member.Broker.Announced(id)
 	c.integer(0)
+}
+
+func memberSightings(c *Client, _ [][]byte) { c.replies.Raw(c.member.Recovery.AppendSightings(nil)) }
+
+func memberMessages(c *Client, args [][]byte) {
+	id, ok := parseProcessID(args[2])
+	if !ok {
+		c.fail("ERR DISKV.MEMBER MESSAGES needs the id of a message")
+		return
+	}
+	c.replies.Raw(c.member.Recovery.AppendMessages(nil, id))
 }
 
 func parseProcessID(b []byte) (_ resume.ID, ok bool) {

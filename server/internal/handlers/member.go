@@ -40,11 +40,16 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 	subcommand{name: "members", arity: -3, since: "0.2.0",
 		syntax: "subcommand [arg...]", summary: "Takes a step of DISKV.MEMBERS.", run: membersOnly(leadMembers), usage: []string{
 			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
+	subcommand{name: "messages", arity: 3, since: "0.8.0",
+		syntax: "id", summary: "Returns the messages that another member has missed.", run: membersOnly(memberMessages), usage: []string{
+			"MESSAGES <id>", "    Return the next kept messages behind this id."}},
 	subcommand{name: "published", arity: 3, since: "0.7.0",
 		syntax: "id", summary: "Names the last message of another member.", run: membersOnly(memberPublished), usage: []string{
 			"PUBLISHED <id>", "    Note that the messages up to this id should have arrived."}},
 	subcommand{name: "sentinel", arity: 2, since: "0.2.0", summary: "Names the Sentinel port.", run: membersOnly(memberSentinel), usage: []string{
 		"SENTINEL", "    Return the address of --sentinel-listen for clients, or an empty string."}},
+	subcommand{name: "sightings", arity: 2, since: "0.8.0", summary: "Names the last message of each member.", run: membersOnly(memberSightings), usage: []string{
+		"SIGHTINGS", "    Keep the messages of the next seconds, and return the id of the last one from each source."}},
 	subcommand{name: "source", arity: 3, since: "0.6.0",
 		syntax: "sha1", summary: "Returns a script of this group.", run: membersOnly(memberSource), usage: []string{
 			"SOURCE <sha1>", "    Return the reply of SCRIPT SHOW and the time of the last SCRIPT FLUSH, or null at a follower."}},

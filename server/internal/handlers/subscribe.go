@@ -47,6 +47,7 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	}
 	if c.session.Subs.Resumable() {
 		c.member.keeping.begin(c.member)
+		c.member.Recovery.CatchUp()
 	}
 	c.member.subscriptionOrder.await(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) {
@@ -90,8 +91,8 @@ func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 	}
 }
 
-// holdConfirmations keeps the next confirmations from the client until the scripts at all members count the
-// new subscriptions. A pipeline of them waits once.
+// holdConfirmations keeps the next confirmations from the client until this member would notice a missed message, and the scripts at
+// all members count the new subscriptions. A pipeline of them waits once.
 func holdConfirmations(c *Client) {
 	if !c.session.Sentinel {
 		c.conn.BeforeNextWrite(c.member.awaitCounted)
@@ -100,6 +101,7 @@ func holdConfirmations(c *Client) {
 
 // awaitCounted waits for that. The scripts of other groups ask for their counts, so only those that have asked already matter.
 func (m *Member) awaitCounted() {
+	m.Recovery.Begin()
 	m.Subscribers.Directory.AwaitKnown()
 	if m.Router.View().ClusterScope && m.Subscribers.ToldLately() {
 		m.Router.AskMembers(m.Router.OtherGroups(), command.Args("DISKV.MEMBER", "CALLS"))

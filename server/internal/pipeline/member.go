@@ -11,7 +11,6 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/resume"
 	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/paxos"
@@ -83,8 +82,9 @@ type Router interface {
 	Answering(addrs []string) []string
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
-	BeginRelay(addrs []string, commands [][]byte) (await func() []int64)
-	AwaitLeaving()
+	BeginRelay([]route.Envelope) (await func() []route.Delivery)
+	LacksMajority() bool
+	AwaitMajority(givenUp func() bool) bool
 	RelayLater(addrs []string, command []byte)
 
 	HasPrograms() bool
@@ -103,7 +103,7 @@ type Cluster interface {
 // Replicas brings the plain messages of clients into the replication stream. Package replicas describes the methods.
 type Replicas interface {
 	Wanted() bool
-	Add(kv.Publication, resume.Turn)
+	Add(kv.Publication)
 }
 
 // Env is all that pipelines know of their member.

@@ -11,7 +11,6 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/resume"
 	"diskv/internal/redis/settle"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -134,8 +133,8 @@ func newWorld(t *testing.T) *world {
 // noReplicas is the replication stream of a group that has none.
 type noReplicas struct{}
 
-func (noReplicas) Add(kv.Publication, resume.Turn) {}
-func (noReplicas) Wanted() bool                    { return false }
+func (noReplicas) Add(kv.Publication) {}
+func (noReplicas) Wanted() bool       { return false }
 
 // worldNode tells the Do of the node from that of the pipeline.
 type worldNode struct{ *world }

@@ -5,17 +5,25 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"time"
 
 	"diskv/internal/redis/push"
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
+	"diskv/server/internal/pubsub"
+	"diskv/server/route"
 )
 
-// publishesHere reports whether the channel of a publication belongs to this group. Then it needs no leader.
+var replyUndelivered = resp.AppendError(nil, verdict.UnknownResult+" the message may have reached only some subscribers, "+
+	"because no majority of the members has confirmed it: see diskvctl status")
+
+// publishesHere reports whether the channel of a publication belongs to this group. Then it needs a majority, but no leader.
 func (e *executor) publishesHere(req *command.Request) bool {
 	return !req.Keyed || e.session.Forwarded || e.member.Router.View().Serves(req.Shard)
 }
@@ -83,19 +91,44 @@ func (e *executor) deliver(messages []*request) {
 	// Go resumes the connection with the newest input first. An earlier SUBSCRIBE or UNSUBSCRIBE
 	// should usually win, as in Redis.
 	runtime.Gosched()
-	receivers := make([]int64, len(messages))
+	fromProxy := messages[0].Message != nil
 	switch {
 	case e.session.Forwarded:
-		e.deliverRelayed(messages, receivers)
-	case messages[0].Message == nil:
-		e.deliverOwn(messages, receivers)
-	case !e.conn.Gone(): // a proxy awaits them
-		e.deliverOwn(messages, receivers)
-		e.member.Router.AwaitLeaving()
+		e.deliverRelayed(messages)
+	case e.member.Router.LacksMajority():
+		e.deliverAfterOutage(messages)
+	case fromProxy && e.conn.Gone(): // it sends them to the next member
+		e.refuseMessages(messages)
+	default:
+		e.deliverOwn(messages)
 	}
-	for i, req := range messages {
-		req.outcome, req.reply = replica.Done, resp.AppendInt(nil, receivers[i])
+}
+
+// deliverAfterOutage holds messages like writes. They would reach only the subscribers of this member.
+func (e *executor) deliverAfterOutage(messages []*request) {
+	begun := time.Now()
+	givenUp := func() bool { return (e.session.Relay || time.Since(begun) >= relay.GivesUpAfter) && e.conn.Gone() }
+	stop := e.conn.AwaitOthers()
+	ended := e.member.Router.AwaitMajority(givenUp)
+	stop()
+	if ended {
+		e.deliverOwn(messages)
+	} else {
+		e.refuseMessages(messages)
 	}
+}
+
+func (e *executor) refuseMessages(messages []*request) {
+	for _, req := range messages {
+		req.outcome = replica.Done
+		req.reply = resp.AppendError(nil, req.errorFor(e.member.noLeader()))
+	}
+}
+
+// count gives a message its reply.
+func (req *request) count(receivers int64) {
+	req.outcome = replica.Done
+	req.reply = resp.AppendInt(nil, receivers)
 }
 
 // publicationOf returns the message of a request, which is about to be delivered.
@@ -111,18 +144,19 @@ func (e *executor) publicationOf(req *request) kv.Publication {
 }
 
 // deliverRelayed delivers the messages of another member.
-func (e *executor) deliverRelayed(messages []*request, receivers []int64) {
-	for i, req := range messages {
+func (e *executor) deliverRelayed(messages []*request) {
+	for _, req := range messages {
 		message := e.publicationOf(req)
-		receivers[i] = e.session.Broker.PublishRelayed(message, req.label())
-		if req.Replicated != nil && e.member.Replicas.Wanted() {
-			e.member.Replicas.Add(message, *req.Replicated)
+		outcome := e.session.Broker.PublishRelayed(message, req.label())
+		if req.Replicated != nil && !outcome.IsCopy && e.member.Replicas.Wanted() {
+			e.member.Replicas.Add(message)
 		}
+		req.count(outcome.Receivers)
 	}
 }
 
 // deliverOwn delivers the messages of a client, and waits for the other members.
-func (e *executor) deliverOwn(messages []*request, receivers []int64) {
+func (e *executor) deliverOwn(messages []*request) {
 	router := e.member.Router
 	others := router.Siblings()
 	if messages[0].kind == publications {
@@ -132,33 +166,60 @@ func (e *executor) deliverOwn(messages []*request, receivers []int64) {
 		e.orderMessages()
 	}
 	replicates, leader := e.replicator()
-	all := []recipients{{addrs: others}}
-	if i := slices.Index(others, leader); i >= 0 {
-		all = []recipients{{addrs: slices.Delete(others, i, i+1)}, {addrs: []string{leader}, replicate: true}}
-	}
-	publisher := e.session.Broker.BeginPublishing()
+	receivers := make([]int64, len(messages))
+	labels := make([]resume.Label, len(messages))
+	publisher := e.session.Broker.BeginPublishing(messages[0].label().Turn)
 	for i, req := range messages {
 		message := e.publicationOf(req)
-		var label resume.Label
-		receivers[i], label = publisher.Publish(message, req.label().Turn)
-		if replicates {
-			e.member.Replicas.Add(message, req.label().Turn)
-		}
-		for j := range all {
-			all[j].add(label, req)
+		var outcome pubsub.Outcome
+		outcome, labels[i] = publisher.Publish(message, req.label().Turn)
+		receivers[i] = outcome.Receivers
+		if replicates && !outcome.IsCopy {
+			e.member.Replicas.Add(message)
 		}
 	}
-	for j := range all {
-		all[j].begin(router)
+	if len(others) == 0 {
+		publisher.End()
+		for i, req := range messages {
+			req.count(receivers[i])
+		}
+		return
 	}
+	await := router.BeginRelay(envelopes(others, leader, messages, labels))
 	publisher.End()
-	for j := range all {
-		for i, n := range all[j].end() {
-			if e.session.CountsAll() {
-				receivers[i] += n
-			}
+	for i, delivery := range await() {
+		if e.session.CountsAll() {
+			receivers[i] += delivery.Receivers
+		}
+		messages[i].count(receivers[i])
+		if !delivery.HasMajority() {
+			messages[i].reply = replyUndelivered
+			e.session.Broker.Abandon(labels[i].ID)
 		}
 	}
+}
+
+// envelopes encodes messages for other members. One of them may be the replicator.
+func envelopes(others []string, replicator string, messages []*request, labels []resume.Label) (all []route.Envelope) {
+	encode := func(addrs []string, replicates bool) {
+		commands := make([][]byte, len(messages))
+		for i, req := range messages {
+			var turn *resume.Turn
+			if replicates {
+				turn = &labels[i].Turn
+			}
+			commands[i] = AppendRelayed(nil, turn, labels[i], req.Command.Args...)
+		}
+		all = append(all, route.Envelope{Addrs: addrs, Commands: commands})
+	}
+	if i := slices.Index(others, replicator); i >= 0 {
+		others = slices.Delete(others, i, i+1)
+		encode([]string{replicator}, true)
+	}
+	if len(others) > 0 {
+		encode(others, false)
+	}
+	return all
 }
 
 // replicator returns the member that adds the next messages to the replication stream: this one, the leader at an address, or none.
@@ -178,10 +239,13 @@ func (e *executor) replicator() (self bool, leader string) {
 	return false, ""
 }
 
-// label returns the label with which a message has come.
+// label returns the label with which a message has come. A member of release 0.7 may name only its turn.
 func (req *request) label() resume.Label {
-	if req.Message == nil {
-		return resume.Label{}
+	switch {
+	case req.Message != nil:
+		return *req.Message
+	case req.Replicated != nil:
+		return resume.Label{Turn: *req.Replicated}
 	}
-	return *req.Message
+	return resume.Label{}
 }

@@ -8,47 +8,20 @@ import (
 // A member relays a message to the others as [DISKV.REPLICATE turn] [DISKV.ID label] PUBLISH channel payload, or with SPUBLISH.
 const (
 	replicateWord = "DISKV.REPLICATE" // for the leader, while the replication stream wants plain messages
-	labelWord     = "DISKV.ID"        // while the publisher's member keeps messages
+	labelWord     = "DISKV.ID"        // from level 0.7
 )
 
-// recipients are other members that get some messages in the same words.
-type recipients struct {
-	addrs     []string
-	replicate bool // they add the messages to the replication stream
-	commands  [][]byte
-	await     func() []int64 // nil: nothing is on its way
-}
-
-// add encodes a message, if anybody needs it.
-func (to *recipients) add(label resume.Label, req *request) {
-	if len(to.addrs) == 0 {
-		return
-	}
+// AppendRelayed appends the command that carries a message to another member. turn is nil unless that adds it to the replication stream.
+func AppendRelayed(dst []byte, turn *resume.Turn, label resume.Label, args ...[]byte) []byte {
 	words := make([][]byte, 0, 7)
-	if to.replicate {
-		words = append(words, []byte(replicateWord), req.label().Turn.Append(nil))
+	if turn != nil {
+		words = append(words, []byte(replicateWord), turn.Append(nil))
 	}
 	if label.ID.Source != resume.Unnamed {
 		var encoded [resume.MaxLabelBytes]byte
 		words = append(words, []byte(labelWord), label.Append(encoded[:0]))
 	}
-	words = append(words, req.Command.Args...)
-	to.commands = append(to.commands, resp.AppendCommand(nil, words...))
-}
-
-// begin sends the messages. It never blocks.
-func (to *recipients) begin(router Router) {
-	if len(to.commands) > 0 {
-		to.await = router.BeginRelay(to.addrs, to.commands)
-	}
-}
-
-// end waits for the recipients, and returns their receivers of each message, or nil.
-func (to *recipients) end() []int64 {
-	if to.await == nil {
-		return nil
-	}
-	return to.await()
+	return resp.AppendCommand(dst, append(words, args...)...)
 }
 
 // cutReplicateWord removes that word from a relayed message, and returns its turn. It returns nil if there is none.

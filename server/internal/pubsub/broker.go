@@ -33,6 +33,7 @@ type Broker struct {
 	outgoing  *feed               // logged messages for other groups
 	census    *Census             // nil: the subscribers concern no other member
 	directory *Directory          // likewise
+	recovery  *Recovery           // likewise
 	closed    atomic.Bool
 
 	mu       sync.Mutex
@@ -75,7 +76,7 @@ func NewBroker(maxMemory int64, memory *mempool.Pool) *Broker {
 
 // Run delivers the messages of the listener until done closes. It passes those for other
 // groups to relay.
-func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
+func (b *Broker) Run(done <-chan struct{}, relay func(kv.Publication, resume.Label)) {
 	tick := time.NewTicker(resume.TickInterval)
 	defer tick.Stop()
 	for {
@@ -83,14 +84,12 @@ func (b *Broker) Run(done <-chan struct{}, relay func([]kv.Publication)) {
 		case <-b.feed.filled:
 			b.Flush()
 		case <-b.outgoing.filled:
-			var all []kv.Publication
 			queue, _ := b.outgoing.take()
-			for _, p := range queue {
-				if !p.lost {
-					all = append(all, p.Publication)
+			for i := range queue {
+				if p := &queue[i]; !p.lost {
+					relay(p.Publication, p.crossing)
 				}
 			}
-			relay(all)
 		case <-b.keeper.joined:
 			b.locked(b.keeper.greet)
 		case <-tick.C:
@@ -113,6 +112,22 @@ func (b *Broker) lock() {
 	b.deliverFeed()
 }
 
+// lockBehind is lock, after an attempt to fetch the messages up to id, and those before a turn. Nobody needs them unless the member listens.
+func (b *Broker) lockBehind(id resume.ID, turn resume.Turn) {
+	k := b.keeper
+	b.lock()
+	if k.ring.Lacks(id) && k.recovers.Load() && b.Listens() {
+		b.mu.Unlock()
+		b.recovery.fetchFromAll(id)
+		b.lock()
+	}
+	if k.watches.Load() && k.turns.Skips(turn) {
+		b.mu.Unlock()
+		b.recovery.fetchBefore(turn)
+		b.lock()
+	}
+}
+
 func (b *Broker) locked(do func()) {
 	b.lock()
 	defer b.mu.Unlock()
@@ -127,10 +142,10 @@ func (b *Broker) Flush() {
 }
 
 func (b *Broker) deliverFeed() {
-	if b.feed.skipped.Swap(false) {
-		b.dropKeyspaceSubscribers()
+	queue, end := b.feed.take()
+	if end.skipped {
+		b.keeper.dropDirect()
 	}
-	queue, applied := b.feed.take()
 	for i := range queue {
 		if p := &queue[i]; p.lost {
 			b.keeper.ring.Lose(p.label.ID)
@@ -138,7 +153,10 @@ func (b *Broker) deliverFeed() {
 			b.deliver(p)
 		}
 	}
-	b.keeper.ring.Reach(applied)
+	b.keeper.ring.Reach(end.applied)
+	if b.keeper.ring.Lacks(end.crossed) {
+		b.keeper.ring.Lose(end.crossed)
+	}
 	b.keeper.reportNews()
 }
 

@@ -13,44 +13,54 @@ import (
 type feed struct {
 	limit   int64
 	dropped atomic.Int64  // messages that found the feed full
-	skipped atomic.Bool   // see [feed.skip]
 	filled  chan struct{} // capacity 1
 
-	mu      sync.Mutex
-	queue   []posted
-	bytes   int64
+	mu    sync.Mutex
+	queue []posted
+	bytes int64
+	end   feedEnd
+}
+
+// feedEnd is how far the messages of a feed have come.
+type feedEnd struct {
 	applied resume.ID // no earlier message will follow the queue
+	crossed resume.ID // of the last message for other groups
+	skipped bool      // subscribers may have missed a message since the last take
 }
 
 // posted is a message with the moment of its command.
 type posted struct {
 	kv.Publication
-	label resume.Label
-	at    push.Moment
-	lost  bool // it is no message, but stands for the missing ones up to its ID
+	label    resume.Label
+	crossing resume.Label // of a logged message in the other groups; zero: it has none
+	at       push.Moment
+	lost     bool // it is no message, but stands for the missing ones up to its ID
 }
 
 func newFeed(limit int64) *feed {
-	return &feed{limit: limit, filled: make(chan struct{}, 1), applied: resume.ID{Source: resume.Log}}
+	return &feed{limit: limit, filled: make(chan struct{}, 1), end: feedEnd{applied: resume.ID{Source: resume.Log}}}
 }
 
 // post adds a message. It never blocks.
-func (f *feed) post(p kv.Publication, id resume.ID) {
+func (f *feed) post(p kv.Publication, id resume.ID, crossing resume.Label) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.bytes >= f.limit {
 		f.dropped.Add(1)
+		f.end.skipped = true
 		f.addLoss(id)
 		return
 	}
-	f.queue = append(f.queue, posted{Publication: p, label: resume.Label{ID: id}, at: push.Now()})
+	f.queue = append(f.queue, posted{Publication: p, label: resume.Label{ID: id}, crossing: crossing, at: push.Now()})
 	f.bytes += int64(push.Overhead + len(p.Channel) + len(p.Payload))
 	f.wake()
 }
 
-// skip notes that a snapshot has replaced some slots, whose keyspace events this member will never see.
+// skip notes that the present subscribers may have missed a message, as when a snapshot has replaced its slot.
 func (f *feed) skip() {
-	f.skipped.Store(true)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.end.skipped = true
 	f.wake()
 }
 
@@ -78,19 +88,21 @@ func (f *feed) addLoss(id resume.ID) {
 	}
 }
 
-// reach notes that all messages up to id have been posted or lost.
-func (f *feed) reach(id resume.ID) {
+// reach notes that all messages up to two IDs have been posted or lost.
+func (f *feed) reach(applied, crossed resume.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.applied = id
+	f.end.applied = applied
+	f.end.crossed = crossed
 }
 
-// take removes and returns all messages, with the ID that they reach.
-func (f *feed) take() (queue []posted, applied resume.ID) {
+// take removes and returns all messages, with the point that they reach.
+func (f *feed) take() (queue []posted, end feedEnd) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	queue = f.queue
+	queue, end = f.queue, f.end
 	f.queue = nil
 	f.bytes = 0
-	return queue, f.applied
+	f.end.skipped = false
+	return queue, end
 }

@@ -10,16 +10,22 @@ import (
 	"diskv/server/internal/mempool"
 )
 
-// keeper is the part of a broker that serves the subscribers of proxies, its followers. Package resume has the protocol. The lock of the
-// broker guards it, apart from the atomic fields.
+// keeper is the part of a broker that knows which messages have come, and keeps the last ones. Package resume has the protocol.
+// The lock of the broker guards it, apart from the atomic fields.
 //
-// A member with followers asks the others each second to keep their messages. Only then do they name them, so other groups pay nothing.
+// The subscribers of proxies are its followers. They learn of a loss from their positions, and may then ask another member. Any other
+// subscriber loses its connection.
+//
+// A member with subscribers asks the others each second to keep their messages, so a group without any keeps none.
 type keeper struct {
-	atLevel atomic.Bool   // the group has the feature level for that
-	sharded atomic.Bool   // no sharded group resumes subscribers
-	keeps   atomic.Bool   // it keeps messages now
-	asks    atomic.Bool   // it has asked the other members for that within the last tick or two
-	joined  chan struct{} // capacity 1; has an element when another member may have started
+	atLevel     atomic.Bool   // the group has the feature level at which messages have IDs
+	recovers    atomic.Bool   // it has that of [Recovery]
+	sharded     atomic.Bool   // no sharded group resumes subscribers
+	keeps       atomic.Bool   // it keeps messages now
+	asks        atomic.Bool   // it has asked the other members for that within the last tick or two
+	watches     atomic.Bool   // the ring has caught up with the other members, so each further loss concerns the subscribers
+	incarnation atomic.Uint64 // of the group
+	joined      chan struct{} // capacity 1; has an element when another member may have started
 
 	memory   *mempool.Pool
 	counted  int64 // bytes of the ring in that pool
@@ -27,17 +33,21 @@ type keeper struct {
 
 	started   time.Time // of the clock for the ages of messages
 	ring      *resume.Ring
+	turns     resume.Turns
+	agedAt    time.Time // of the turns
 	followers map[*Subscriber]struct{}
-	position  *push.Message
-	version   uint64        // of that position
-	unmarked  []*Subscriber // followers that have got the present message
+	direct    map[*Subscriber]struct{} // the subscribers without a proxy
+	unmarked  []*Subscriber            // followers that have got the present message
 }
 
+// turnTime is the least time for which a member knows a message of a proxy. Its copy may wait for a majority, and then for this member.
+const turnTime = 30 * time.Second
+
 func newKeeper(memory *mempool.Pool) *keeper {
-	own := resume.FirstProcess + resume.Source(rand.Uint64()>>1)
 	return &keeper{
 		joined: make(chan struct{}, 1), memory: memory, announce: func(resume.ID, bool) {},
-		started: time.Now(), ring: resume.NewRing(own), followers: map[*Subscriber]struct{}{},
+		started: time.Now(), agedAt: time.Now(), ring: resume.NewRing(resume.NewProcess(rand.Uint64())),
+		followers: map[*Subscriber]struct{}{}, direct: map[*Subscriber]struct{}{},
 	}
 }
 
@@ -67,7 +77,6 @@ func (k *keeper) want() {
 }
 
 // keep is want for another member. That proves the level of the group to a member that has yet to apply it, as after a lost disk.
-// Otherwise this one would announce the IDs of messages that it has sent without them, and the others would take those for lost.
 func (k *keeper) keep() {
 	k.atLevel.Store(true)
 	k.ring.Want()
@@ -87,17 +96,45 @@ func (k *keeper) tick() {
 		k.want()
 	}
 	k.report()
-	if k.keeps.Load() {
-		for _, id := range k.ring.Witnessed() {
-			k.announce(id, false)
-		}
+	if time.Since(k.agedAt) >= turnTime {
+		k.agedAt = time.Now()
+		k.turns.Age()
+	}
+}
+
+// lose notes that a source has come as far as id. If the ring lacks such messages, the subscribers learn that they have missed them.
+func (k *keeper) lose(id resume.ID) {
+	if !k.ring.Lacks(id) {
+		return
+	}
+	if k.watches.Load() {
+		k.ring.Introduce(id.Source)
+		k.reportNews() // a cursor notices only the losses of a source that it has
+		k.dropDirect()
+	}
+	k.ring.Lose(id)
+	k.reportNews()
+}
+
+// reach is lose for a source of which another member has told.
+func (k *keeper) reach(seen resume.Sighting) {
+	k.ring.Hear(seen)
+	k.lose(seen.Latest)
+	k.reportNews()
+}
+
+// dropDirect closes the subscribers that have no other way to learn of a loss.
+func (k *keeper) dropDirect() {
+	for s := range k.direct {
+		s.Receiver.Drop()
 	}
 }
 
 // report sends the position to the followers and to the other members. Only that reveals that their last messages were lost on the way.
 func (k *keeper) report() {
+	var position *push.Message
 	for s := range k.followers {
-		k.update(s)
+		position = k.update(s, position)
 	}
 	k.greet()
 }
@@ -110,17 +147,17 @@ func (k *keeper) reportNews() {
 	}
 }
 
-// update sends the position to a follower that lacks it.
-func (k *keeper) update(s *Subscriber) {
+// update sends the position to a follower that lacks it. It encodes the position if that is nil, and returns it for the next follower.
+func (k *keeper) update(s *Subscriber, position *push.Message) *push.Message {
 	if !k.enabled() || s.version == k.ring.Version() {
-		return
+		return position
 	}
-	if k.version != k.ring.Version() {
-		k.position = frame(k.ring.Position().AppendFrame(nil), 0)
-		k.version = k.ring.Version()
+	if position == nil {
+		position = frame(k.ring.Position().AppendFrame(nil), 0)
 	}
-	s.version = k.version
-	s.Receiver.Push(k.position)
+	s.version = k.ring.Version()
+	s.Receiver.Push(position)
+	return position
 }
 
 func frame(encoded []byte, caused push.Moment) *push.Message {
@@ -138,16 +175,23 @@ func (k *keeper) follow(s *Subscriber, c resume.Cursor) (missed []*resume.Messag
 	return missed
 }
 
-// track notes whether a subscriber is a follower with subscriptions.
+// track notes whether a subscriber has subscriptions, and whether it is a follower.
 func (k *keeper) track(s *Subscriber) {
-	if !s.follows || !s.Subscribed() {
+	switch {
+	case !s.Subscribed():
 		delete(k.followers, s)
-		return
+		delete(k.direct, s)
+	case s.follows:
+		delete(k.direct, s)
+		k.followers[s] = struct{}{}
+		k.want()
+		k.update(s, nil)
+	default:
+		k.direct[s] = struct{}{}
 	}
-	k.followers[s] = struct{}{}
-	k.want()
-	k.update(s)
 }
+
+func (k *keeper) hasSubscribers() bool { return len(k.followers)+len(k.direct) > 0 }
 
 // tellAge precedes each copy of a replayed message. Only the first one needs the age.
 func (k *keeper) tellAge(s *Subscriber, m *resume.Message) {
@@ -176,6 +220,30 @@ func (k *keeper) mark(label resume.Label, caused push.Moment) {
 	}
 	clear(k.unmarked)
 	k.unmarked = k.unmarked[:0]
+}
+
+// admit notes the arrival of a message, and returns whether the subscribers get it. It first tells them what they have missed.
+func (k *keeper) admit(label resume.Label) bool {
+	if k.ring.Has(label.ID) { // it was fetched while it was on its way
+		return false
+	}
+	k.lose(label.Previous())
+	k.ring.Introduce(label.ID.Source)
+	k.reportNews()
+	order := k.turns.Take(label.Turn)
+	if order == resume.Overtaken && k.watches.Load() {
+		k.lose(label.ID)
+		return false
+	}
+	return order != resume.Doubled
+}
+
+// addCrossing takes a logged message under the label that it has in other groups, which may ask any member of this one for it.
+func (k *keeper) addCrossing(m resume.Message, label resume.Label) {
+	k.ring.Lose(label.Previous())
+	m.Label = label
+	m.Copy = true
+	k.add(m)
 }
 
 // add takes a delivered message.

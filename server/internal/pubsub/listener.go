@@ -24,8 +24,11 @@ type Listener struct {
 	// inherited is the last slot of earlier leaders, while this member leads.
 	inherited paxos.Slot
 	leading   bool
+	// early means that the member had subscribers before it knew missed. The messages up to it may be newer than their subscriptions.
+	early bool
 
 	last    resume.ID  // of the last logged message
+	crossed resume.ID  // of the last one for other groups, as they know it
 	applied paxos.Slot // as the feed knows it
 }
 
@@ -45,11 +48,16 @@ func (l *Listener) Follow(r *replica.Replica) {
 		l.inherited = r.Status().Last
 	}
 	l.leading = leading
-	if !known || l.node.Options().Shardmaster() {
+	if l.node.Options().Shardmaster() {
+		return
+	}
+	l.followGroup(r)
+	if !known {
 		return
 	}
 	if l.store == nil {
 		l.missed = max(l.inherited, l.node.LeaderCommit())
+		l.early = l.broker.Bytes() > 0
 	}
 	if store := node.StoreOf(r); store != l.store {
 		l.replaceStore(store)
@@ -57,11 +65,22 @@ func (l *Listener) Follow(r *replica.Replica) {
 	}
 	if applied := r.Applied(); applied != l.applied {
 		l.applied = applied
-		l.broker.feed.reach(resume.EndOfSlot(uint64(applied)))
+		l.broker.feed.reach(resume.EndOfSlot(uint64(applied)), l.crossed)
 	}
-	l.broker.keeper.sharded.Store(l.store.Sharded())
-	if r.Level() >= release.ResumedSubscribers {
-		l.broker.keeper.atLevel.Store(true)
+}
+
+// followGroup tells the keeper what the group is, and what it can do. After a lost disk, the others may have told it a higher level.
+func (l *Listener) followGroup(r *replica.Replica) {
+	k := l.broker.keeper
+	if sharded := node.StoreOf(r).Sharded(); sharded != k.sharded.Load() {
+		k.sharded.Store(sharded)
+	}
+	if incarnation := uint64(r.Identity().Cluster); incarnation != k.incarnation.Load() {
+		k.incarnation.Store(incarnation)
+	}
+	if !k.recovers.Load() && r.Level() >= release.ResumedSubscribers {
+		k.atLevel.Store(true)
+		k.recovers.Store(r.Level() >= release.RecoveredMessages)
 	}
 }
 
@@ -79,7 +98,8 @@ func (l *Listener) CaughtUp(store *kv.Store) bool {
 func (l *Listener) replaceStore(store *kv.Store) {
 	if l.store != nil {
 		l.missed = max(l.missed, paxos.Slot(l.store.Slot()))
-		if paxos.Slot(store.Slot()) > l.missed {
+		if paxos.Slot(store.Slot()) > l.missed || l.early {
+			l.early = false
 			l.broker.feed.skip()
 		}
 	}
@@ -94,11 +114,21 @@ func (l *Listener) fresh() bool { return paxos.Slot(l.store.Slot()) > l.missed }
 // the leader that proposed the command tells the other groups.
 func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	if !l.fresh() {
+		if l.early {
+			l.early = false
+			l.broker.feed.skip()
+		}
 		return
 	}
 	id := l.name(p)
+	crosses := p.Scope == kv.ToCluster && l.store.Sharded() || p.Scope == kv.ToGroup && l.store.ClusterScope()
+	var crossing resume.Label
+	if crosses && id.Source == resume.Log && r.Level() >= release.RecoveredMessages {
+		crossing = resume.Label{ID: resume.ID{Source: resume.LogOf(uint64(r.Identity().Cluster)), Seq: id.Seq}, After: l.crossed.Seq}
+		l.crossed = crossing.ID
+	}
 	if l.broker.Listens() {
-		l.broker.feed.post(p, id)
+		l.broker.feed.post(p, id, crossing)
 		if req, ok := r.Running().(Request); ok {
 			req.Published()
 		}
@@ -107,8 +137,8 @@ func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	}
 	_, _, leading := r.Leader()
 	proposed := leading && l.leading && paxos.Slot(l.store.Slot()) > l.inherited
-	if proposed && (p.Scope == kv.ToCluster && l.store.Sharded() || p.Scope == kv.ToGroup && l.store.ClusterScope()) {
-		l.broker.outgoing.post(p, resume.ID{})
+	if proposed && crosses {
+		l.broker.outgoing.post(p, resume.ID{}, crossing)
 	}
 }
 

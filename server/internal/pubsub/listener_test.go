@@ -28,7 +28,7 @@ type droppable struct{ dropped bool }
 func (*droppable) Push(*push.Message) bool { return true }
 func (d *droppable) Drop()                 { d.dropped = true }
 
-func TestASnapshotEndsOnlyTheSubscriptionsThatMissEvents(t *testing.T) {
+func TestASnapshotThatSkipsSlotsEndsAllSubscriptions(t *testing.T) {
 	b := NewBroker(1<<30, mempool.New(1<<30, 0))
 	subscribe := func(kind Kind, name string) *droppable {
 		conn := new(droppable)
@@ -47,8 +47,8 @@ func TestASnapshotEndsOnlyTheSubscriptionsThatMissEvents(t *testing.T) {
 	replaceBy(9)
 	replaceBy(5)
 	replaceBy(9)
-	require.False(t, key.dropped || events.dropped, "neither the first state nor a replayed one skips a slot")
+	require.False(t, key.dropped || events.dropped || news.dropped, "neither the first state nor a replayed one skips a slot")
 
 	replaceBy(20)
-	require.Equal(t, []bool{true, true, false}, []bool{key.dropped, events.dropped, news.dropped})
+	require.Equal(t, []bool{true, true, true}, []bool{key.dropped, events.dropped, news.dropped}, "a script may publish on any channel")
 }

@@ -11,12 +11,18 @@ import (
 
 // Publish queues a message for its subscribers, and returns their number. No other member can replay it.
 func (b *Broker) Publish(p kv.Publication) (receivers int64) {
-	return b.PublishRelayed(p, resume.Label{})
+	return b.PublishRelayed(p, resume.Label{}).Receivers
 }
 
-// PublishRelayed is Publish for a message that another member has named.
-func (b *Broker) PublishRelayed(p kv.Publication, label resume.Label) (receivers int64) {
-	b.lock()
+// Outcome is what a message has done at one member.
+type Outcome struct {
+	Receivers int64
+	IsCopy    bool // the receivers have got it before
+}
+
+// PublishRelayed is Publish for a message that another member has named. It first fetches the earlier messages that this one lacks.
+func (b *Broker) PublishRelayed(p kv.Publication, label resume.Label) Outcome {
+	b.lockBehind(label.Previous(), label.Turn)
 	defer b.mu.Unlock()
 	return b.deliver(&posted{Publication: p, label: label, at: push.Now()})
 }
@@ -25,42 +31,55 @@ func (b *Broker) PublishRelayed(p kv.Publication, label resume.Label) (receivers
 // them in the order of their IDs.
 type Publisher struct{ b *Broker }
 
-// BeginPublishing returns a publisher. The caller must relay its messages, and then call [Publisher.End].
-func (b *Broker) BeginPublishing() Publisher {
-	b.lock()
+// BeginPublishing takes the turn of the first message, and returns a publisher. The caller must relay its messages, and then
+// call [Publisher.End].
+func (b *Broker) BeginPublishing(first resume.Turn) Publisher {
+	b.lockBehind(resume.ID{}, first)
 	return Publisher{b}
 }
 
-// Publish is [Broker.Publish]. It also returns the label for the other members, which is zero while nobody needs it.
-func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (receivers int64, label resume.Label) {
+// Publish is [Broker.Publish]. It also returns the label for the other members, which is zero while they might not understand it.
+func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (Outcome, resume.Label) {
 	k := own.b.keeper
-	label = resume.Label{ID: k.ring.Next(), Turn: turn}
-	receivers = own.b.deliver(&posted{Publication: p, label: label, at: push.Now()})
-	if !k.keeps.Load() || !k.enabled() {
-		return receivers, resume.Label{}
+	var label resume.Label
+	if k.atLevel.Load() {
+		source := k.ring.Own().Source
+		if p.Scope == kv.ToShard && k.sharded.Load() {
+			source = source.WithinGroup()
+		}
+		label = resume.Label{ID: k.ring.Next(source), Turn: turn}
 	}
-	return receivers, label
+	return own.b.deliver(&posted{Publication: p, label: label, at: push.Now()}), label
 }
 
 // End releases the broker.
 func (own Publisher) End() { own.b.mu.Unlock() }
 
+// Abandon notes that a message of a [Publisher] has reached no majority.
+func (b *Broker) Abandon(id resume.ID) {
+	if id.Source != resume.Unnamed {
+		b.locked(func() { b.keeper.ring.Abandon(id) })
+	}
+}
+
 // deliver is Publish for a holder of mu.
-func (b *Broker) deliver(p *posted) (receivers int64) {
+func (b *Broker) deliver(p *posted) Outcome {
 	k := b.keeper
 	b.latest = max(b.latest, p.at)
-	k.ring.Expect(p.label.ID)
-	k.reportNews()
 	d := delivery{Message: resume.Message{Label: p.label, Shard: p.Scope == kv.ToShard, Channel: p.Channel}, payload: p.Payload, caused: b.latest}
+	d.Copy = !k.admit(p.label)
 	b.send(&d)
 	if k.keeps.Load() {
 		d.encode()
 	}
 	k.add(d.Message)
-	return d.receivers
+	if p.crossing.ID.Source != resume.Unnamed {
+		k.addCrossing(d.Message, p.crossing)
+	}
+	return Outcome{Receivers: d.receivers, IsCopy: d.Copy}
 }
 
-// delivery is a message on its way to the subscribers.
+// delivery is a message on its way to the subscribers. A copy only counts them.
 type delivery struct {
 	resume.Message
 	payload   []byte      // until Body has it
@@ -108,6 +127,10 @@ func (b *Broker) send(d *delivery) {
 // sendOn queues a message for the subscribers of one topic, which may be nil. words precede its channel.
 func (b *Broker) sendOn(t *topic, d *delivery, words ...string) {
 	if !d.reaches(t) {
+		return
+	}
+	if d.Copy {
+		d.receivers += int64(len(t.subscribers))
 		return
 	}
 	d.encode()

@@ -18,10 +18,9 @@ func (b *Broker) OnAnnouncement(announce func(id resume.ID, hasFollowers bool)) 
 
 // Announced takes such an ID of another member, behind its messages.
 func (b *Broker) Announced(id resume.ID) {
-	b.lock()
+	b.lockBehind(id, resume.Turn{})
 	defer b.mu.Unlock()
-	b.keeper.ring.Lose(id)
-	b.keeper.reportNews()
+	b.keeper.reach(resume.Sighting{Latest: id})
 }
 
 // Keep keeps the messages of the next seconds, and returns the ID of this member's last plain message.
@@ -32,8 +31,12 @@ func (b *Broker) Keep() resume.ID {
 	return b.keeper.ring.Own()
 }
 
-// MustAsk reports whether the group can resume subscribers, but the other members may keep no messages for this one. It never blocks.
-func (b *Broker) MustAsk() bool { return b.keeper.enabled() && !b.keeper.asks.Load() }
+// MustAsk reports whether the group can resume subscribers, but the other members may keep no messages for this one. [Recovery] asks
+// them from its level on. It never blocks.
+func (b *Broker) MustAsk() bool {
+	k := b.keeper
+	return k.enabled() && !k.recovers.Load() && !k.asks.Load()
+}
 
 // Asked is [Broker.Keep] after the other members have been asked for it.
 func (b *Broker) Asked() {

@@ -39,7 +39,7 @@ func TestAReplayedMessageHasItsAge(t *testing.T) {
 		b := NewBroker(1<<30, mempool.New(1<<30, 1<<30))
 		cursor := resume.Cursor{b.Keep()}
 		publish := func(channel string) {
-			publisher := b.BeginPublishing()
+			publisher := b.BeginPublishing(resume.Turn{})
 			publisher.Publish(kv.Publication{Scope: kv.ToCluster, Channel: []byte(channel)}, resume.Turn{})
 			publisher.End()
 			time.Sleep(time.Second)
@@ -61,13 +61,25 @@ func TestAMemberNamesItsMessagesForAnotherOneBeforeItKnowsTheLevel(t *testing.T)
 		b := NewBroker(1<<30, mempool.New(1<<30, 1<<30))
 		b.keeper.sharded.Store(sharded)
 		isNamed := func() bool {
-			publisher := b.BeginPublishing()
+			publisher := b.BeginPublishing(resume.Turn{})
 			defer publisher.End()
 			_, label := publisher.Publish(kv.Publication{Scope: kv.ToCluster, Channel: []byte("c")}, resume.Turn{})
 			return label.ID.Source != resume.Unnamed
 		}
 		require.False(t, isNamed(), "an older member would refuse the name")
 		b.Keep()
-		require.Equal(t, !sharded, isNamed())
+		require.True(t, isNamed())
 	}
+}
+
+func TestALostMessageOfTheLogClosesEverySubscriber(t *testing.T) {
+	b := NewBroker(feedShare, mempool.New(1<<30, 1<<30))
+	var heard transcript
+	require.Empty(t, b.Subscribe(&Subscriber{Receiver: &heard}, Channels, [][]byte{[]byte("c")}, func(*push.Message) {}))
+	p := kv.Publication{Scope: kv.ToCluster, Channel: []byte("c")}
+	first := resume.ID{}.NextInLog(1)
+	b.feed.post(p, first, resume.Label{})
+	b.feed.post(p, first.NextInLog(1), resume.Label{})
+	b.Flush()
+	require.Contains(t, heard, "dropped")
 }

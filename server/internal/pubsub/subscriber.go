@@ -2,7 +2,6 @@ package pubsub
 
 import (
 	"fmt"
-	"strings"
 	"sync/atomic"
 
 	"diskv/internal/anysort"
@@ -18,7 +17,7 @@ import (
 // Conn is the connection of a subscriber.
 type Conn interface {
 	push.Receiver
-	// Drop ends the connection, because the member has missed changes. It never blocks.
+	// Drop ends the connection, because the member has missed messages. It never blocks.
 	Drop()
 }
 
@@ -171,23 +170,6 @@ func (b *Broker) UnsubscribeMigrated(served func(shard.ID) bool) {
 		for s := range t.subscribers {
 			b.remove(s, ShardChannels, name)
 			s.Receiver.Push(s.confirmation(ShardChannels, "unsubscribe", resp.AppendBulk(nil, t.name)))
-		}
-	}
-}
-
-// dropKeyspaceSubscribers tells the subscribers of keyspace events that some are missing, by the end of their connections.
-// A proxy learns that from its positions. The caller holds the lock.
-func (b *Broker) dropKeyspaceSubscribers() {
-	for _, kind := range []Kind{Channels, Patterns} {
-		for name, t := range b.topics[kind] {
-			if !strings.HasPrefix(name, "__key") {
-				continue
-			}
-			for s := range t.subscribers {
-				if !s.follows {
-					s.Receiver.Drop()
-				}
-			}
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/redis/resume"
 	"diskv/internal/state/feedqueue"
 	"diskv/kv"
 	"diskv/replica"
@@ -28,7 +27,6 @@ type Messages struct {
 
 	mu    sync.Mutex
 	queue feedqueue.Queue
-	turns resume.Turns
 	wake  *time.Timer // begins a round if nothing else does; nil before the first message
 }
 
@@ -39,17 +37,14 @@ func newMessages(n *node.Node) *Messages {
 // Wanted reports whether the feed wants plain messages, as far as this member has applied the log.
 func (m *Messages) Wanted() bool { return m.wanted.Load() }
 
-// Add queues a copy of a message, unless its proxy has given it up and sent a later one. It never blocks.
-func (m *Messages) Add(p kv.Publication, turn resume.Turn) {
+// Add queues a copy of a message. It never blocks.
+func (m *Messages) Add(p kv.Publication) {
 	if _, low := m.node.LowDisk(); low {
 		m.dropped.Add(1)
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if inOrder := m.turns.Take(turn); !inOrder {
-		return
-	}
 	paid := m.memory.TryAdd(mempool.FeedMessages, mempool.Copies*feedqueue.Size(p.Channel, p.Payload))
 	if !paid {
 		m.dropped.Add(1)

@@ -73,7 +73,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		{"overtaken_connections_total", "counter", now.Overtaken, "Closed connections whose unanswered writes may have run behind later ones."},
 		{"evicted_connections_total", "counter", now.Evicted, "Connections that were closed to free their memory."},
 		{"subscriber_gaps_total", "counter", now.Gaps, "Times at which a subscriber may have missed messages."},
-		{"unanswered_publishes_total", "counter", now.Unpublished, "PUBLISH commands whose member failed before the reply. Their messages may be lost."},
+		{"unanswered_publishes_total", "counter", now.Unpublished, "PUBLISH commands that got UNKNOWNRESULT, because the proxy could not repeat them."},
 	} {
 		name := "diskv_proxy_" + m.name
 		_, _ = fmt.Fprintf(w, "# HELP %s %s\n# TYPE %s %s\n%s %d\n", name, m.help, name, m.kind, name, m.value)

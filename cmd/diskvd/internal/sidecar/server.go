@@ -219,7 +219,7 @@ func (s *Server) reportGaps(total int64) {
 	if fresh := total - s.shown.gaps; fresh > 0 && s.opts.CloseOnGap {
 		s.opts.Logger.Warn("subscribers may have missed messages, so their connections were closed", "connections", fresh)
 	} else if fresh > 0 {
-		s.opts.Logger.Warn("subscribers may have missed messages: add --close-on-gap if they must learn of that", "connections", fresh)
+		s.opts.Logger.Warn("subscribers may have missed messages: remove --close-on-gap=false if they must learn of that", "connections", fresh)
 	}
 	s.shown.gaps = total
 }

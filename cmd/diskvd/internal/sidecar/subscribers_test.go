@@ -151,14 +151,19 @@ func TestASubscriberOutlastsARollingRestart(t *testing.T) {
 	})
 }
 
+// closingRig is a proxy with the default of diskvd, which closes a subscriber at a gap.
+func (r *rig) closingRig() *rig { return rigFor(r.t, r.Group, Options{CloseOnGap: true}) }
+
 func TestARestartOfAllMembersIsAGap(t *testing.T) {
 	scenario(t, 1, func(r *rig, _ *app) {
-		a, celery := r.connect(), r.connect()
+		a, celery, closing := r.connect(), r.connect(), r.closingRig().connect()
 		a.do("SUBSCRIBE c")
+		closing.do("SUBSCRIBE c")
 		celery.do("SUBSCRIBE celery-task-meta-1")
 		r.Stop(0)
 		r.Run(0)
 		require.Equal(r.t, "EOF", celery.read(1), "it then reads the result")
+		require.Equal(r.t, "EOF", closing.read(1))
 		r.await("both gaps", func(s status) bool { return s.Gaps == 2 })
 		a.hears("")
 		r.Do(0, "PUBLISH", "c", "1")
@@ -174,6 +179,26 @@ func TestMessagesBeyondTheirMemoryAreAGap(t *testing.T) {
 		a.hears("1")
 		require.EqualValues(r.t, 1, r.proxy.status().Gaps)
 	}, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+}
+
+func TestAnIdleSubscriberGetsNoBytes(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, _ *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		passed := func() (bytes int) {
+			for range 5 {
+				r.Do(0, "INCR", "n")
+				time.Sleep(resume.TickInterval)
+			}
+			r.gates[0].set(func() { bytes = r.gates[0].passed[fromMember] })
+			return bytes
+		}
+		require.Equal(r.t, passed(), passed())
+		r.missing("PUBLISH c 1")
+		a.hears("1")
+		require.Zero(r.t, r.proxy.status().Gaps)
+	})
 }
 
 func TestAResumeNeedsThePresentRights(t *testing.T) {
@@ -203,20 +228,20 @@ func TestBelowTheLevelEachFailoverIsAGap(t *testing.T) {
 	})
 }
 
-func TestOnlyTheSubscriberOfAProxyMakesMembersKeepMessages(t *testing.T) {
+func TestOnlyASubscriberMakesMembersKeepMessages(t *testing.T) {
 	virtual(t)
 	scenario(t, 3, func(r *rig, admin *app) {
 		kept := func() int {
 			admin.do("PUBLISH c m")
 			return dial(r.t, r.Addrs[2]).number("INFO stats", "pubsub_kept_bytes")
 		}
-		dial(r.t, r.Addrs[1]).do("SUBSCRIBE c")
-		require.Zero(r.t, kept())
-		a := r.connect()
-		a.do("SUBSCRIBE c")
-		require.Positive(r.t, kept())
-		require.NoError(r.t, a.conn.Close())
-		time.Sleep(15 * time.Second)
+		for _, a := range []*app{dial(r.t, r.Addrs[1]), r.connect()} {
+			require.Zero(r.t, kept())
+			a.do("SUBSCRIBE c")
+			require.Positive(r.t, kept())
+			require.NoError(r.t, a.conn.Close())
+			time.Sleep(15 * time.Second)
+		}
 		require.Zero(r.t, kept())
 		r.connect().do("SUBSCRIBE c")
 		r.Stop(1)
@@ -241,19 +266,46 @@ func TestAMemberDropsAMessageThatItsProxyHasGivenUp(t *testing.T) {
 	})
 }
 
-func TestAnUnansweredMessageNeverFollowsALaterOne(t *testing.T) {
+func TestAnUnansweredMessageArrivesOnceAndInOrder(t *testing.T) {
 	virtual(t)
-	scenario(t, 3, func(r *rig, _ *app) {
-		other := rigFor(r.t, &inproc.Group{Addrs: r.Addrs[2:]}, Options{})
+	for name, direction := range map[string]int{"the request is late": toMember, "the reply is lost": fromMember} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, 3, func(r *rig, _ *app) {
+				other := rigFor(r.t, &inproc.Group{Addrs: r.Addrs[2:]}, Options{})
+				subscribers, publisher := []*app{other.connect(), dial(r.t, r.Addrs[0]), dial(r.t, r.Addrs[1])}, r.connect()
+				for _, s := range subscribers {
+					s.do("SUBSCRIBE c")
+				}
+				publisher.check("PUBLISH c 1", ":3")
+				r.gates[0].set(func() { r.gates[0].cuts = []cut{{direction, 0}} })
+				publisher.check("PUBLISH c 2; INCR n; PUBLISH c 3; INCR n", ":3 :1 :3 :2")
+				publisher.check("PUBLISH c 4", ":3")
+				r.gates[0].deliverLate()
+				publisher.check("PUBLISH c 5", ":3")
+				for _, s := range subscribers {
+					s.hears("1 2 3 4 5")
+				}
+				require.Zero(r.t, other.proxy.status().Gaps)
+			})
+		})
+	}
+}
+
+func TestBelowTheLevelAnUnansweredMessageHasAnUnknownResultAndFollowsNoLaterOne(t *testing.T) {
+	virtual(t)
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		r := newRig(t, 3, inproc.Supporting(release.Seventh))
+		other := rigFor(t, &inproc.Group{Addrs: r.Addrs[2:]}, Options{})
 		subscriber, publisher := other.connect(), r.connect()
 		subscriber.do("SUBSCRIBE c")
 		publisher.check("PUBLISH c 1", ":1")
 		r.gates[0].set(func() { r.gates[0].cuts = []cut{{toMember, 0}} })
-		publisher.check("PUBLISH c 2; PUBLISH c 3", ":0 :0")
+		require.Equal(t, 2, strings.Count(publisher.do("PUBLISH c 2; PUBLISH c 3"), "-UNKNOWNRESULT"))
 		publisher.check("PUBLISH c 4", ":1")
 		r.gates[0].deliverLate()
 		publisher.check("PUBLISH c 5", ":1")
 		subscriber.hears("1 4 5")
-		require.Zero(r.t, other.proxy.status().Gaps)
+		require.Zero(t, other.proxy.status().Gaps)
 	})
 }

@@ -1,0 +1,195 @@
+package server_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/internal/redis/resume"
+	"diskv/internal/redis/settle"
+	"diskv/server"
+	"diskv/tests/bubble"
+)
+
+// refuse ends each new connection to a member. The members keep those for their log, so only their messages get lost.
+func (g *group) refuse(i int) {
+	g.t.Helper()
+	l, _ := g.divert(i)
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			_ = c.Close()
+		}
+	}()
+}
+
+// relayer returns a function that gives a message to a member, as another one would.
+func (g *group) relayer(i int) func(label resume.Label, payload string) string {
+	c := g.dial(i)
+	require.Equal(g.t, "OK", c.do("DISKV.FORWARDED"))
+	return func(label resume.Label, payload string) string {
+		return c.args("DISKV.ID", string(label.Append(nil)), "PUBLISH", "a", payload)
+	}
+}
+
+func labelOf(process, number uint64) resume.Label {
+	return resume.Label{ID: resume.ID{Source: resume.NewProcess(process << 2), Number: number}}
+}
+
+// unkept is a message that exceeds the memory for kept messages with littleMemory.
+var unkept = strings.Repeat("x", 600<<10)
+
+func littleMemory(o *server.Options) {
+	o.MaxMemoryBytes = 32 << 20
+	o.MaxValueBytes = 1 << 20
+}
+
+func TestAMemberFetchesTheMessagesThatHaveMissedIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		c, deaf := g.dial(g.leader()), g.follower()
+		s := g.dial(deaf)
+		g.refuse(deaf)
+		s.pipeline("SUBSCRIBE a", "SSUBSCRIBE a")
+		for i := range 3 {
+			require.Equal(t, "0", c.do([]string{"PUBLISH", "SPUBLISH"}[i%2]+" a "+strconv.Itoa(i)), "it counts only the members that answer")
+		}
+		for i, word := range []string{"message", "smessage", "message"} {
+			s.awaitPush(`["` + word + `" "a" "` + strconv.Itoa(i) + `"]`)
+		}
+	})
+}
+
+func TestAMessageThatNobodyHasAnyMoreClosesTheSubscribersThatLackIt(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, littleMemory)
+		c, deaf := g.dial(g.leader()), g.follower()
+		lacking := g.dial(deaf)
+		g.refuse(deaf)
+		lacking.do("SUBSCRIBE a")
+		served := g.subscriber(g.leader(), "SUBSCRIBE a")
+		require.NotContains(t, c.args("PUBLISH", "a", unkept), "-")
+		lacking.requireClosed()
+		c.do("PUBLISH a next")
+		served.awaitPayload(unkept)
+		served.awaitPayload("next")
+	})
+}
+
+func TestTheLastMessageOfADeadMemberReachesAllSubscribersOnce(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		s := g.subscriber(0, "SUBSCRIBE a")
+		toWitness, toSubscriber := g.relayer(1), g.relayer(0)
+		toWitness(labelOf(1, 1), "last")
+		s.awaitPayload("last")
+		require.Equal(t, "1", toSubscriber(labelOf(1, 1), "last"), "it comes late")
+
+		toWitness(labelOf(1, 2), "hole")
+		toSubscriber(labelOf(1, 3), "behind")
+		s.awaitPayload("hole")
+		s.awaitPayload("behind")
+
+		toSubscriber(labelOf(1, 5), "behind a lost one")
+		s.requireClosed()
+	})
+}
+
+func TestTheMessagesOfAPublisherThatMovesKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		s := g.subscriber(0, "SUBSCRIBE a")
+		toWitness, toSubscriber := g.relayer(1), g.relayer(0)
+		turn := func(label resume.Label, number uint64) resume.Label {
+			label.Turn = resume.Turn{Publisher: 1, Number: number}
+			return label
+		}
+		toSubscriber(turn(labelOf(1, 1), 2), "2")
+		toWitness(turn(labelOf(1, 1), 2), "2")
+		toWitness(turn(labelOf(1, 2), 3), "3")
+		toSubscriber(turn(labelOf(2, 1), 4), "4")
+		for _, payload := range []string{"2", "3", "4"} {
+			s.awaitPayload(payload)
+		}
+		toSubscriber(turn(labelOf(3, 1), 1), "1")
+		s.requireClosed()
+	})
+}
+
+func TestANewSubscriberMissesNothingThatIsOlder(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3)
+		c := g.dial(0)
+		g.stop(2)
+		require.Equal(t, "0", c.do("PUBLISH a old"))
+		g.start(2)
+		g.awaitReady()
+		s := g.subscriber(2, "SUBSCRIBE a")
+		c.do("PUBLISH a new")
+		s.awaitPayload("new")
+	})
+}
+
+func TestAMessageWithoutAMajorityGetsNoCountAndClosesNobody(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, littleMemory)
+		c, s := g.dial(0), g.dial(1)
+		toSubscriber := g.relayer(1)
+		g.refuse(1)
+		g.refuse(2)
+		s.do("SUBSCRIBE a")
+		require.Contains(t, c.args("PUBLISH", "a", unkept), "-UNKNOWNRESULT")
+		time.Sleep(2 * settle.Gap) // the next message begins another pipeline
+		require.Contains(t, c.do("PUBLISH a small"), "-UNKNOWNRESULT")
+		s.awaitPayload("small")
+		require.Equal(t, "1", toSubscriber(labelOf(1, 1), "next"))
+		s.awaitPayload("next")
+	})
+}
+
+func TestAMemberWithoutAMajorityHoldsMessagesAndClosesItsSubscribers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout = 3 * time.Second })
+		c, s := g.dial(0), g.subscriber(0, "SUBSCRIBE a")
+		g.stop(1)
+		g.stop(2)
+		g.awaitInfo(0, "ready:0")
+		require.Contains(t, c.do("PUBLISH a refused"), "-CLUSTERDOWN")
+		s.requireClosed()
+
+		s = g.subscriber(0, "SUBSCRIBE a")
+		held := g.dial(0)
+		require.NoError(t, held.Send("PUBLISH", "a", "held"))
+		g.start(1)
+		require.Equal(t, "1", held.receive())
+		s.awaitPayload("held")
+	})
+}
+
+func TestAMemberFetchesTheMessagesOfAnotherGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := steadyCluster(t)
+		first, second := c.groups[0], c.groups[1]
+		publisher, deaf := first.dial(first.leader()), second.follower()
+		c.change("MOVE " + publisher.do("CLUSTER KEYSLOT a") + " 1")
+		c.settle()
+		s := second.dial(deaf)
+		second.refuse(deaf)
+		s.do("SUBSCRIBE a")
+		publisher.pipeline("SPUBLISH a shard", "PUBLISH a plain")
+		s.awaitPayload("plain")
+		publisher.pipeline("MULTI", "PUBLISH a first", "SPUBLISH a shard", "PUBLISH a second", "EXEC")
+		s.awaitPayload("first")
+		s.awaitPayload("second")
+	})
+}
