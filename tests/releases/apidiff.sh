@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# apidiff.sh COMMIT... fails if a package outside internal/ has changed incompatibly since one of the commits.
+# apidiff.sh COMMIT... fails if a package of docs/go.md has changed incompatibly since one of the commits.
 set -euo pipefail
 shopt -s inherit_errexit # a filter that fails must not pass for one that finds nothing
 
@@ -13,6 +13,9 @@ list_members='"$0/members" diskv/kv $1 && "$0/members" diskv/client Value &&
 
 # Releases up to 0.5 have these packages directly in internal/. Exported signatures name some of their types.
 without_floors='s#diskv/(internal/(data|redis|state|sys)/|kv/internal/(paged|geo|bitmap)\b)#diskv/internal/\3#g'
+
+# apidiff names the package of each change. It keeps only the changes in those that the manual offers.
+in_manual='\#^- (\./|package diskv/)(client|server|server/config|wal|snapshot|paxos)[.:]#!d'
 
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
@@ -31,7 +34,7 @@ for commit; do
     # Drop a change of a type if its two sides differ at most in the package of a moved type.
     sed -E -e "$without_floors" -e 's#diskv/kv/internal/session[.]ID\b#SessionID#g' -e "s#diskv/kv(/internal/[a-z]+)?[.]($names)\\b#\\2#g" \
       -e "\\#: changed from (.*(\\b($names)\\b|diskv/internal/).*) to \\1\$#d" \
-      -e '/^$|[.]Version: value changed/d' <<<"$report"
+      -e "$in_manual" -e '/[.]Version: value changed/d' <<<"$report"
     LC_ALL=C comm -23 <(sed -E "$without_floors" "$work/old" | LC_ALL=C sort) <(LC_ALL=C sort "$work/new") | sed 's#.*#- &: changed or removed#'
   )
   if [ -n "$breaks" ]; then
