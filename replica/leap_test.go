@@ -199,7 +199,7 @@ func TestLeapWaitsForTheEndOfLeases(t *testing.T) {
 	require.True(t, ok)
 	g.filter = func(e paxos.Envelope) bool {
 		m, ok := e.Message.(paxos.Lease)
-		return !ok || m.Step != paxos.LeaseRecall
+		return !ok || m.Step != paxos.LeaseRecall && m.Step != paxos.LeaseGrant // the follower keeps its bound
 	}
 	jump(hour, g.members...)
 	for range 100 {
