@@ -123,3 +123,15 @@ func TestAMutedRedirectEndsItsConnection(t *testing.T) {
 		g.dial(g.follower()).requireEndsMuted("CLIENT REPLY SKIP, INCR n, PING")
 	})
 }
+
+func TestAMutedWriteAtTheDataLimitEndsItsConnection(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
+		c := g.dial(0)
+		for i := 0; !strings.HasPrefix(c.do(fmt.Sprint("SETRANGE k", i, " 1000000 x")), "-OOM command not allowed"); i++ {
+			require.Less(t, i, 128)
+		}
+		c.requireEndsMuted("CLIENT REPLY SKIP, SETRANGE other 1000000 x, PING")
+	})
+}

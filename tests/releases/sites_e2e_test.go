@@ -291,6 +291,7 @@ func (o *opened) use() {
 	content := read(o.t, o.dir, "content.txt")
 	if o.upgraded {
 		content = strings.ReplaceAll(content, recordedRoom, upgradedRoom)
+		content = strings.ReplaceAll(content, "replicate-publish|$2|no", "replicate-publish|$3|yes")
 		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100") // the same number, in its shortest form
 	}
 	scripts := golden.ParseScripts(content)
