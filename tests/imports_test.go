@@ -135,7 +135,7 @@ var arrows = map[string][]string{
 	"server/internal/defrag":      {"server/node", "replica", "kv", "internal/sys"},
 	"server/internal/idle":        {"server/node", "replica", "server/internal/defrag", "server/internal/hugepages", "internal/sys"},
 	"server/internal/inherit":     {"server/node", "server/route", "datadir/archive", "replica", "paxos", "internal/sys"},
-	"server/internal/pubsub":      {"server/internal/mempool", "server/node", "replica", "paxos", "kv", "shard", "internal/state"},
+	"server/internal/pubsub":      {"server/internal/mempool", "server/node", "replica", "paxos", "kv", "shard", "internal/sys"},
 	"server/internal/replicas":    {"server/internal/mempool", "server/internal/reserve", "server/internal/settings", "server/node", "server/route", "replica", "paxos", "kv", "internal/sys"},
 	"server/internal/mempool":     {},
 	"server/internal/reserve":     {"server/internal/mempool", "internal/sys"},
