@@ -53,12 +53,12 @@ func openBucket(location string) (Store, error) {
 		return nil, fmt.Errorf("%s%s: %w: use s3://BUCKET/PREFIX", s3Scheme, location, err)
 	}
 	keys := new(keySearch)
-	client, err := newClient(keys)
+	client, err := newClient(name, keys)
 	if err != nil {
 		return nil, fmt.Errorf("%s%s: %w", s3Scheme, location, err)
 	}
 	listings := newListings()
-	listings.unsorted.Store(strings.HasSuffix(name, directoryBucket))
+	listings.unsorted.Store(isDirectoryBucket(name))
 	return bucket{client: client, keys: keys, name: name, listings: listings}.Sub(prefix), nil
 }
 
@@ -86,8 +86,8 @@ func (b bucket) Put(ctx context.Context, name string, content io.Reader) error {
 		return err
 	}
 	if p.last {
-		_, err = b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(p.Bytes()), int64(p.Len()), p.checksum(), "",
-			minio.PutObjectOptions{DisableContentSha256: true})
+		sum := b.checksumOf(p.Bytes())
+		_, err = b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(p.Bytes()), int64(p.Len()), sum.md5, "", sum.objectOptions())
 	} else {
 		err = b.putParts(ctx, b.prefix+name, p)
 	}
@@ -100,7 +100,7 @@ func (b bucket) Put(ctx context.Context, name string, content io.Reader) error {
 // putParts replaces the streaming upload of minio, which takes io.ErrUnexpectedEOF for the
 // end of the content.
 func (b bucket) putParts(ctx context.Context, key string, p *parts) (err error) {
-	id, err := b.client.NewMultipartUpload(ctx, b.name, key, minio.PutObjectOptions{})
+	id, err := b.client.NewMultipartUpload(ctx, b.name, key, b.uploadOptions())
 	if err != nil {
 		return err
 	}
@@ -113,12 +113,12 @@ func (b bucket) putParts(ctx context.Context, key string, p *parts) (err error) 
 	}()
 	var sent []minio.CompletePart
 	for p.Len() > 0 {
-		part, err := b.client.PutObjectPart(ctx, b.name, key, id, p.number, bytes.NewReader(p.Bytes()), int64(p.Len()),
-			minio.PutObjectPartOptions{Md5Base64: p.checksum(), DisableContentSha256: true})
+		sum := b.checksumOf(p.Bytes())
+		part, err := b.client.PutObjectPart(ctx, b.name, key, id, p.number, bytes.NewReader(p.Bytes()), int64(p.Len()), sum.partOptions())
 		if err != nil {
 			return err
 		}
-		sent = append(sent, minio.CompletePart{PartNumber: p.number, ETag: part.ETag})
+		sent = append(sent, minio.CompletePart{PartNumber: p.number, ETag: part.ETag, ChecksumCRC32C: sum.crc32c})
 		if err := p.next(); err != nil {
 			return err
 		}

@@ -2,8 +2,6 @@ package blob
 
 import (
 	"bytes"
-	"crypto/md5"
-	"encoding/base64"
 	"fmt"
 	"io"
 )
@@ -61,10 +59,4 @@ func (p *parts) next() error {
 	}
 	p.last, p.total = n < p.size, p.total+n
 	return err
-}
-
-// checksum returns Content-MD5, the one checksum that all S3 servers verify.
-func (p *parts) checksum() string {
-	sum := md5.Sum(p.Bytes())
-	return base64.StdEncoding.EncodeToString(sum[:])
 }

@@ -72,6 +72,8 @@ func (b bucket) advice(reply minio.ErrorResponse) string {
 	switch {
 	case strings.HasPrefix(reply.Code, "KMS.") || strings.Contains(reply.Message, "kms:"):
 		return "check the KMS key of the bucket, and allow kms:GenerateDataKey and kms:Decrypt on it"
+	case reply.Code == minio.AccessDenied && isDirectoryBucket(b.name):
+		return "check that the credentials are set, and that their policy allows s3express:CreateSession"
 	case reply.Code == minio.AccessDenied:
 		return "check that the credentials are set, and that their policy allows s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"
 	case reply.StatusCode == http.StatusTooManyRequests || reply.StatusCode >= http.StatusInternalServerError:

@@ -22,8 +22,6 @@ const (
 	maxPage = 1000
 	// orderProof is the number of objects that a listing reads beyond its need, to notice a store with another order.
 	orderProof = 8
-	// directoryBucket ends the name of each directory bucket.
-	directoryBucket = "--x-s3"
 )
 
 // listing describes a walk over the objects in a folder.
