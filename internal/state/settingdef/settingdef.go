@@ -17,6 +17,7 @@ type Setting struct {
 	Name  string
 	Alias string // the other name in Redis, for CONFIG and the config file
 	Flag  bool   // diskvd has --Name, and its variable
+	Binds bool   // the value is an address at which the member listens, so it belongs to one machine
 	Scope Scope
 	Unit  Unit
 	// Default is the value in a new group, as CONFIG SET takes it. A size is a bare number.

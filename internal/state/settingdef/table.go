@@ -10,11 +10,11 @@ var Topics = []Topic{
 	{"Common flags", []Setting{
 		{Name: "dir", Flag: true, Scope: Start, Default: "./diskv-data",
 			Help: "data `directory`"},
-		{Name: "listen", Flag: true, Scope: Start, Default: "127.0.0.1:7379",
+		{Name: "listen", Flag: true, Binds: true, Scope: Start, Default: "127.0.0.1:7379",
 			Help: "`address` for clients and peers: host:port or unix:/path"},
 		{Name: "max-memory", Flag: true, Scope: Start, Unit: Bytes, Implied: "90% of RAM, the cgroup or ulimit -v",
 			Help: "memory limit of the process in `bytes`; data may use up to 80%"},
-		{Name: "http", Flag: true, Scope: Start, Implied: "no HTTP",
+		{Name: "http", Flag: true, Binds: true, Scope: Start, Implied: "no HTTP",
 			Help: "`address` for the status page, /metrics, /livez and /readyz"},
 		{Name: "config", Flag: true, Scope: Start,
 			Help: "`file` in the syntax of redis.conf, with these flags as further directives; flags and variables override it"},
@@ -142,7 +142,7 @@ var Topics = []Topic{
 			Help: "time in which a client may read none of its replies; 0 means no limit; only such a Go program can set it"},
 	}},
 	{"Clients of Sentinel", []Setting{
-		{Name: "sentinel-listen", Flag: true, Scope: Start, Implied: "none",
+		{Name: "sentinel-listen", Flag: true, Binds: true, Scope: Start, Implied: "none",
 			Help: "`address` of a port that answers as Redis Sentinel, for clients that insist on one"},
 		{Name: "sentinel-name", Flag: true, Scope: Option, Default: "mymaster",
 			Help: "`name` of the group for Sentinel clients"},

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"diskv/internal/state/settingdef"
 	"diskv/internal/sys/input"
 )
 
@@ -42,6 +43,14 @@ func assignment(name string) *regexp.Regexp {
 
 func (s settings) has(name string) bool { return assignment(name).MatchString(string(s)) }
 
+// value returns what the last assignment gives a variable, or "".
+func (s settings) value(name string) (value string) {
+	for _, line := range assignment(name).FindAllString(string(s), -1) {
+		_, value, _ = strings.Cut(line, "=")
+	}
+	return input.Clean(value)
+}
+
 // among returns the settings with the current lists of members.
 func (s settings) among(p Plan) settings {
 	if s.has("DISKV_JOIN") {
@@ -76,13 +85,38 @@ func (s settings) with(name, value string) settings {
 
 // at returns the settings with the addresses of one machine.
 func (s settings) at(p Plan, host string) settings {
-	bind := host
-	if net.ParseIP(host) == nil {
-		bind = "0.0.0.0" // Debian resolves a machine's own name to a loopback address
-	}
-	s = s.with("DISKV_LISTEN", address(bind, p.Port))
-	s = s.with("DISKV_HTTP", address(bind, p.HTTPPort))
+	s = s.with("DISKV_LISTEN", address(bindHost(host), p.Port))
+	s = s.with("DISKV_HTTP", address(bindHost(host), p.HTTPPort))
 	return s.with("DISKV_ADVERTISE", p.Address(host))
+}
+
+// moved returns the settings of the machine model for another one, which listens at the same ports of its own host.
+func (s settings) moved(model, host string) settings {
+	for _, def := range settingdef.All() {
+		if !def.Binds {
+			continue
+		}
+		name := "DISKV_" + strings.ToUpper(strings.ReplaceAll(def.Name, "-", "_"))
+		old, port, err := net.SplitHostPort(s.value(name))
+		if err == nil && (old == model || !onEveryMachine(old)) {
+			s = s.with(name, net.JoinHostPort(bindHost(host), port))
+		}
+	}
+	return s
+}
+
+// bindHost returns the host at which a machine listens.
+func bindHost(host string) string {
+	if net.ParseIP(host) == nil {
+		return "0.0.0.0" // Debian resolves a machine's own name to a loopback address
+	}
+	return host
+}
+
+// onEveryMachine reports whether any machine can listen at a host. That of a Unix socket is "unix".
+func onEveryMachine(host string) bool {
+	ip := net.ParseIP(host)
+	return host == "" || host == "localhost" || host == "unix" || ip.IsUnspecified() || ip.IsLoopback()
 }
 
 // adminVariables returns a shell script that points diskvctl at the group. dir is absolute.

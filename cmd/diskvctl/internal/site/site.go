@@ -161,7 +161,7 @@ func (s *Site) admit(host, model string) error {
 		return err
 	}
 	joining := func(own settings) settings { return own.joining(s.Plan) }
-	if err := s.writeMember(host, settings(common).at(s.Plan, host), joining); err != nil {
+	if err := s.writeMember(host, settings(common).moved(model, host).at(s.Plan, host), joining); err != nil {
 		return err
 	}
 	return s.save()

@@ -202,3 +202,35 @@ func TestMistakesInAPlan(t *testing.T) {
 		require.ErrorContains(t, p.Check(), want)
 	}
 }
+
+func TestNewMachineGetsOnlyItsOwnAddresses(t *testing.T) {
+	for _, c := range []struct{ model, value, host, want string }{
+		{"10.0.0.1", "10.0.0.1:26379", "10.0.0.4", "10.0.0.4:26379"},
+		{"10.0.0.1", "\"192.168.0.1:26380\"\r", "10.0.0.4", "10.0.0.4:26380"},
+		{"10.0.0.1", "10.0.0.1:26379", "db4.example", "0.0.0.0:26379"},
+		{"fd00::2", "'[fd00::2]:26379'", "fd00::4", "'[fd00::4]:26379'"},
+		{"db3.example", "db3.example:26379", "10.0.0.4", "10.0.0.4:26379"},
+		{"127.0.0.3", "127.0.0.3:26379", "127.0.0.4", "127.0.0.4:26379"},
+		{"10.0.0.1", "0.0.0.0:26379", "10.0.0.4", "0.0.0.0:26379"},
+		{"10.0.0.1", ":26379", "10.0.0.4", ":26379"},
+		{"10.0.0.1", "127.0.0.1:26379", "10.0.0.4", "127.0.0.1:26379"},
+		{"10.0.0.1", "localhost:26379", "10.0.0.4", "localhost:26379"},
+		{"10.0.0.1", "unix:/run/diskv/sentinel", "10.0.0.4", "unix:/run/diskv/sentinel"},
+		{"10.0.0.1", "", "10.0.0.4", ""},
+	} {
+		for _, admit := range []func(*Site) error{
+			func(s *Site) error { return s.Add(c.host) },
+			func(s *Site) error { return s.Replace(c.model, c.host) },
+		} {
+			dir, p := filepath.Join(t.TempDir(), "site"), threeMachines()
+			p.Hosts = []string{c.model, "10.0.1.2", "10.0.1.3"}
+			_, err := Create(dir, p)
+			require.NoError(t, err)
+			const variable = "DISKV_SENTINEL_LISTEN="
+			name := memberFile(c.model, settingsFile)
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(contents(t, dir)[name]+variable+c.value+"\n"), 0o600))
+			require.NoError(t, admit(open(t, dir)))
+			require.Contains(t, contents(t, dir)[memberFile(c.host, settingsFile)], variable+c.want+"\n", c)
+		}
+	}
+}
