@@ -77,20 +77,28 @@ func (c *Cluster) complete(ctx context.Context, n MarkNumber) (Mark, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := c.checkSlots(ctx, n, m); err != nil {
+		return nil, err
+	}
+	return m, nil
+}
+
+// checkSlots returns errIncomplete if a history lacks its slot of a mark.
+func (c *Cluster) checkSlots(ctx context.Context, n MarkNumber, m Mark) error {
 	for _, p := range m {
 		id, slot := historyOf(p), paxos.Slot(p.Slot)
 		if known := c.histories[id]; known == nil || slot < known.from {
 			h, err := outlineFrom(ctx, c.masters.store, id, Target{Slot: max(slot, 1)})
 			if err != nil {
-				return nil, err
+				return err
 			}
 			c.histories[id], c.spans[id] = h, h.Spans()
 		}
 		if !slices.ContainsFunc(c.spans[id], func(s Span) bool { return s.From.Slot <= slot && slot <= s.To.Slot }) {
-			return nil, fmt.Errorf("%v %w: %s lacks slot %d: see diskvctl backup list", n, errIncomplete, c.histories[id].Location(), slot)
+			return fmt.Errorf("%v %w: %s lacks slot %d: see diskvctl backup list", n, errIncomplete, c.histories[id].Location(), slot)
 		}
 	}
-	return m, nil
+	return nil
 }
 
 // staleAfter is the age within a mark from which a position deserves a note.
@@ -150,31 +158,60 @@ func (h *History) noSuchMark(ctx context.Context) error {
 	return cmp.Or(err, fmt.Errorf("%s has no such mark: choose a time from %v to %v", h.Location(), oldest, newest))
 }
 
-// verifyMarks checks the checksums of all marks, and that the newest one is complete. Older
+// verifyMarks keeps only the marks that can be restored, which must include the newest one. Older
 // ones may lie in gaps or before the retention of a group, or the leader has pruned them since the listing.
 func (h *History) verifyMarks(ctx context.Context) error {
 	if len(h.Marks) == 0 {
 		return nil
 	}
-	older := h.Marks[:len(h.Marks)-1]
+	older, newest := h.Marks[:len(h.Marks)-1], h.Marks[len(h.Marks)-1]
+	marks, err := h.readMarks(ctx, older)
+	if err != nil {
+		return err
+	}
+	c := newCluster(h)
+	var kept, holes []MarkNumber
+	for i, n := range older { // ascending, so that one listing of a history serves all marks
+		if marks[i] == nil {
+			continue
+		}
+		switch err := c.checkSlots(ctx, n, marks[i]); {
+		case err == nil:
+			kept = append(kept, n)
+		case !errors.Is(err, errIncomplete):
+			return err
+		case len(kept) > 0:
+			holes = append(holes, n)
+		}
+	}
+	if _, err := c.complete(ctx, newest); err != nil {
+		return err
+	}
+	h.Marks = append(kept, newest)
+	h.holes = holes
+	return nil
+}
+
+// readMarks returns the mark of each number, or nil for one that is gone.
+func (h *History) readMarks(ctx context.Context, numbers []MarkNumber) ([]Mark, error) {
+	marks := make([]Mark, len(numbers))
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var readers sync.WaitGroup
 	for first := range markReaders {
 		readers.Go(func() {
-			for i := first; i < len(older) && ctx.Err() == nil; i += markReaders {
-				if _, err := h.readMark(ctx, older[i]); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			for i := first; i < len(numbers) && ctx.Err() == nil; i += markReaders {
+				m, err := h.readMark(ctx, numbers[i])
+				if err == nil {
+					marks[i] = m
+				} else if !errors.Is(err, fs.ErrNotExist) {
 					fail(err)
 				}
 			}
 		})
 	}
 	readers.Wait()
-	if err := context.Cause(ctx); err != nil {
-		return err
-	}
-	_, err := newCluster(h).complete(ctx, h.Marks[len(older)])
-	return err
+	return marks, context.Cause(ctx)
 }
 
 // markReaders is the number of marks that a verification fetches at once. They are tiny, so only the latency of the store counts.

@@ -26,6 +26,7 @@ type History struct {
 	heads   []replica.Position // of version 2; the newest first
 	gaps    []gap              // that leaders have recorded
 	missing string             // describes slots that the head counts after the last object
+	holes   []MarkNumber       // incomplete marks between those that a verification has kept
 	keys    envelope.PrivateKeys
 	scratch string // see SetScratch
 
@@ -280,13 +281,15 @@ type Summary struct {
 	Marks     []MarkNumber `json:"marks,omitempty"`
 	Missing   string       `json:"missing,omitempty"`
 	Encrypted int          `json:"encrypted,omitempty"` // snapshots and segments
+
+	holes []MarkNumber // incomplete marks between Marks
 }
 
 // Summary describes the history.
 func (h *History) Summary() Summary {
 	s := Summary{
 		Location: h.Location(), Snapshots: len(h.Snapshots), Bytes: h.Bytes(),
-		Spans: h.Spans(), Newest: h.Newest(), Marks: h.Marks, Missing: h.missing,
+		Spans: h.Spans(), Newest: h.Newest(), Marks: h.Marks, Missing: h.missing, holes: h.holes,
 	}
 	for _, o := range slices.Concat(h.Snapshots, h.Segments) {
 		if o.isSegment() {
@@ -325,6 +328,9 @@ func (s Summary) String() string {
 	}
 	if n := len(s.Marks); n > 0 {
 		text += fmt.Sprintf("  marks       %d, from %v to %v\n", n, s.Marks[0], s.Marks[n-1])
+	}
+	if n := len(s.holes); n > 0 {
+		text += fmt.Sprintf("  GAP         incomplete marks: %d, from %v to %v\n", n, s.holes[0], s.holes[n-1])
 	}
 	return text
 }

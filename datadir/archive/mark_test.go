@@ -209,6 +209,25 @@ func TestVerifyPassesOverPrunedMarks(t *testing.T) {
 	})
 }
 
+func TestVerifyOffersOnlyCompleteMarks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newScripted(t)
+		var snapshots []string
+		for slot := range uint64(4) {
+			c.slots[1] = slot + 1
+			c.archive(0, 1, 2)
+			require.NoError(t, c.run(2))
+			snapshots = append(snapshots, c.snapshotKey(1))
+		}
+		require.NoError(t, c.store.Delete(t.Context(), snapshots[0]))
+		require.NoError(t, c.store.Delete(t.Context(), snapshots[2]))
+		all, h := c.history().Marks, c.history()
+		require.NoError(t, h.verifyMarks(t.Context()))
+		require.Equal(t, []MarkNumber{all[1], all[3]}, h.Summary().Marks)
+		require.Contains(t, h.Summary().String(), fmt.Sprintf("GAP         incomplete marks: 1, from %v to %[1]v\n", all[2]))
+	})
+}
+
 func TestLostGroupWithAFastClockRepeatsNoMark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newScripted(t)
