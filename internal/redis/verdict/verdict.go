@@ -71,7 +71,7 @@ func Of(v resp.Value) Verdict {
 	}
 	// Members may have different limits or releases, so another one may have executed the command.
 	tooLarge := strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR command of") && strings.HasSuffix(text, "(--max-memory)")
-	if tooLarge || strings.HasSuffix(text, "see diskvctl upgrade status") || strings.HasPrefix(text, "ERR unknown command") {
+	if tooLarge || strings.HasSuffix(text, "see diskvctl upgrade status") || LacksCommand(err) {
 		return Refused
 	}
 	return Decided
@@ -104,6 +104,15 @@ func CodeOf(err error) string {
 	}
 	return ""
 }
+
+// LacksCommand reports whether err is the reply to a command that is too new for a member, or that rename-command has removed.
+func LacksCommand(err error) bool {
+	reply, ok := errors.AsType[resp.ErrorReply](err)
+	return ok && strings.HasPrefix(string(reply), "ERR unknown command")
+}
+
+// Forbids reports whether err denies a command to this login, or by rename-command to all.
+func Forbids(err error) bool { return CodeOf(err) == "NOPERM" || LacksCommand(err) }
 
 // Reserved reports whether the text of an error makes a member or a client repeat the
 // command, or doubt its outcome.

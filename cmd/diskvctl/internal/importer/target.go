@@ -44,7 +44,7 @@ func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, tim
 		return nil, err
 	}
 	settings, err := c.Do(ctx, client.Command{Args: words("CONFIG", "GET", "max-value-bytes", "databases")})
-	if err != nil && verdict.CodeOf(err) != "NOPERM" { // without them, the target refuses key by key
+	if err != nil && !verdict.Forbids(err) { // without them, the target refuses key by key
 		return nil, err
 	}
 	t.limits.MaxValue, _ = strconv.Atoi(remote.Pairs(settings)["max-value-bytes"])
@@ -58,7 +58,7 @@ func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, tim
 	}
 	_, err = c.Do(ctx, client.Command{Args: markCommand, Key: 1})
 	t.marks = err == nil
-	if verdict.CodeOf(err) == "NOPERM" {
+	if verdict.Forbids(err) {
 		err = nil
 	}
 	return t, err
@@ -176,6 +176,9 @@ func (t *Target) broadcast(ctx context.Context, args [][]byte) error {
 }
 
 func advised(err error) error {
+	if verdict.LacksCommand(err) {
+		return fmt.Errorf("%w; the import needs that command: if rename-command has removed it, restart the members without that line", err)
+	}
 	switch verdict.CodeOf(err) {
 	case "OOM":
 		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need, also with values-on-disk): %w", err)

@@ -46,7 +46,7 @@ func unrestricted(ctx context.Context, t *target) (bool, error) {
 		reply, failure := t.read(ctx, "ACL", "GETUSER", string(name.Str))
 		rules, err = remote.Pairs(reply), failure
 	}
-	if verdict.CodeOf(err) == "NOPERM" {
+	if verdict.Forbids(err) {
 		return false, nil
 	}
 	return rules["commands"] == "+@all" && rules["keys"] == "~*" && rules["databases"] == "alldbs", err

@@ -113,7 +113,7 @@ func (t *target) survey(ctx context.Context) (*survey, error) {
 	defer cancel()
 	for {
 		s, err := t.trySurvey(ctx)
-		if err == nil || verdict.CodeOf(err) == "NOPERM" {
+		if err == nil || verdict.Forbids(err) {
 			return s, err
 		}
 		if pause(ctx) != nil {
@@ -239,10 +239,10 @@ func (t *target) read(ctx context.Context, words ...string) (client.Value, error
 	return t.client.Do(ctx, client.Command{Args: client.Query(words...).Args})
 }
 
-// maxValue returns the setting max-value-bytes, or 0 if the login may not read it.
+// maxValue returns the setting max-value-bytes, or 0 if CONFIG GET is forbidden.
 func (t *target) maxValue(ctx context.Context) (int, error) {
 	settings, err := t.read(ctx, "CONFIG", "GET", "max-value-bytes")
-	if verdict.CodeOf(err) == "NOPERM" {
+	if verdict.Forbids(err) {
 		return 0, nil
 	}
 	limit, _ := strconv.Atoi(remote.Pairs(settings)["max-value-bytes"])
@@ -293,6 +293,8 @@ func explain(err error) error {
 		err = fmt.Errorf("the group is full; raise its --max-memory or maxmemory, or delete other keys: %w", err)
 	case verdict.CodeOf(err) == "NOPERM":
 		err = fmt.Errorf("the login may not write all that the undo needs; use another --user: %w", err)
+	case verdict.LacksCommand(err):
+		err = fmt.Errorf("the undo needs a command that the group lacks; if rename-command has removed it, restart the members without that line: %w", err)
 	case errors.Is(err, client.ErrUnknownOutcome):
 		err = errors.New(err.Error()) // a repeated undo makes it known
 	}
