@@ -50,7 +50,7 @@ func (a *app) migrateSwitch() *cobra.Command {
 	cmd := a.swapping(&o, (*migrate.Move).Switch, &cobra.Command{
 		Use: "switch [URL]", Short: "Make the group the primary, and the old one its replica",
 		Long: `Make the group the primary, and the old one its replica, without a full copy. The Sentinels of
-the source start no failover from then on. The old primary logs in at the group as this command does.`,
+the source start no failover from then on. The old primary gets a user that can only replicate.`,
 	})
 	keep := cmd.Flags().Bool(keepFlag, false, "until the move ends, refuse each write that the old primary could not load")
 	run := cmd.RunE

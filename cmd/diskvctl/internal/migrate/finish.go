@@ -27,6 +27,9 @@ func (m *Move) Finish(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := m.revokeLogin(ctx); err != nil {
+		return err
+	}
 	if _, err := g.ask(ctx, promote...); err != nil {
 		return err
 	}
@@ -36,7 +39,7 @@ func (m *Move) Finish(ctx context.Context) error {
 	case i.isPrimary():
 		m.Warn("%s is a second primary beside diskv: stop it now", g.Source)
 	default:
-		m.Warn("%s still runs, with a login of the group: stop it, its replicas and its Sentinels", g.Source)
+		m.Warn("%s still runs, and gets no more writes from the group: stop it, its replicas and its Sentinels", g.Source)
 	}
 	return nil
 }

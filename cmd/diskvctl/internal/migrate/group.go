@@ -28,6 +28,8 @@ type notes struct {
 	Dialect    string            `json:"dialect,omitempty"`    // the group's own rdb-dialect
 	Modules    string            `json:"modules,omitempty"`    // and its own replica-modules
 	Via        string            `json:"via,omitempty"`        // the operator's choice for Member
+
+	ReplicaPassword string `json:"replica_password,omitempty"` // of replicaUser
 }
 
 // group is the diskv group, with the state of its move as this run has last seen or set it.

@@ -33,7 +33,7 @@ import (
 
 // Options are the surroundings of one run.
 type Options struct {
-	Login   upstream.Login // of the operator at the group; the old primary gets it too
+	Login   upstream.Login // of the operator at the group
 	Timeout time.Duration  // of each request, and of each wait without progress
 
 	// Source replaces the stored logins at the source, if it is not nil.
@@ -111,7 +111,8 @@ func configure(values map[string]string) (commands [][]string) {
 func (m *Move) asReplica() map[string]string {
 	own := m.group.notes.Settings
 	values := maps.Clone(own)
-	values["masteruser"], values["masterauth"], values["replica-read-only"] = m.Login.User, m.Login.Password, "yes"
+	values["masteruser"], values["masterauth"] = m.group.notes.replicaLogin()
+	values["replica-read-only"] = "yes"
 	if _, has := own["tls-replication"]; has && m.Login.TLS {
 		values["tls-replication"] = "yes"
 	} else if has {
@@ -270,6 +271,9 @@ func (m *Move) release(ctx context.Context, old *server, all survey) error {
 func (m *Move) conclude(ctx context.Context) error {
 	g := m.group
 	if _, err := g.ask(ctx, "CONFIG", "SET", dialectSetting, g.notes.Dialect, modulesSetting, g.notes.Modules); err != nil {
+		return err
+	}
+	if err := m.revokeLogin(ctx); err != nil {
 		return err
 	}
 	n := &g.notes

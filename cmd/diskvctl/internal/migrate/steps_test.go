@@ -32,6 +32,9 @@ func (w *world) requireSwitched() {
 	require.Empty(w.t, w.must((*Move).Switch).Problem)
 	require.True(w.t, w.groupWrites() && w.redisLinked())
 	require.Equal(w.t, w.settings[oldAddress], w.file)
+	require.Equal(w.t, replicaUser, w.file["masteruser"])
+	require.NotEqual(w.t, "group", w.file["masterauth"])
+	require.Equal(w.t, []string{"+psync", "+replconf", "+ping"}, w.replicaRules[3:])
 	require.Equal(w.t, "redis-8.8", w.settings[memberAddress][dialectSetting])
 	w.requireLocks()
 }
@@ -64,6 +67,7 @@ func TestTheWayBackCanBeRepeatedAfterEachStep(t *testing.T) {
 func TestFinishCanBeRepeatedAfterEachStep(t *testing.T) {
 	afterEachStep(t, []Command{(*Move).Switch}, (*Move).Finish, func(w *world) {
 		require.Equal(t, "none", w.must((*Move).Finish).Phase)
+		require.Nil(t, w.replicaRules)
 		require.Equal(t, ownSettings()[memberAddress], w.settings[memberAddress])
 		w.requireLocks()
 	})
@@ -176,4 +180,15 @@ func TestARepeatedSwitchGoesOnBesideAnUnreachableReplica(t *testing.T) {
 	require.ErrorContains(t, end.err, "could promote a replica")
 	require.True(t, w.redisLinked())
 	require.Equal(t, unreachableQuorum, w.settings["s:1"]["quorum"])
+}
+
+func TestARepeatedSwitchRepairsTheLoginAndTheWayBackDeletesIt(t *testing.T) {
+	w := newWorld(t, (*Move).Switch)
+	w.settings[oldAddress]["masteruser"] = ""
+	w.settings[oldAddress]["masterauth"] = "group"
+	w.requireSwitched()
+	w.replicaRules = nil
+	w.requireSwitched()
+	w.requireBack()
+	require.Nil(t, w.replicaRules)
 }

@@ -141,7 +141,10 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 	if !near {
 		return cmp.Or(err, fmt.Errorf("the group stays more than %v behind %s: try again under less load, and see diskvctl migrate status", nearly, old.address))
 	}
-	return m.chooseMember(ctx)
+	if err := m.chooseMember(ctx); err != nil {
+		return err
+	}
+	return m.grantLogin(ctx)
 }
 
 // catchUp waits until the group has reached the present end of the primary.
@@ -318,7 +321,11 @@ func (m *Move) attach(ctx context.Context, old *server) error {
 	if err := m.setDialect(ctx, old, i); err != nil { // either side may have been upgraded since the switch
 		return err
 	}
-	if !g.leads(i) || i["master_link_status"] != "up" && i["master_sync_in_progress"] != "1" {
+	otherLogin, err := hasOtherLogin(old)
+	if err != nil {
+		return err
+	}
+	if otherLogin || !g.leads(i) || i["master_link_status"] != "up" && i["master_sync_in_progress"] != "1" {
 		if err := m.point(ctx, old, i); err != nil {
 			return err
 		}
@@ -377,7 +384,11 @@ func (m *Move) point(ctx context.Context, old *server, i info) error {
 	if err == nil {
 		err = m.chooseMember(ctx)
 	}
-	sameLogin := settings["masteruser"] == m.Login.User && settings["masterauth"] == m.Login.Password && (settings["tls-replication"] == "yes") == m.Login.TLS
+	if err == nil {
+		err = m.grantLogin(ctx)
+	}
+	user, password := g.notes.replicaLogin()
+	sameLogin := settings["masteruser"] == user && settings["masterauth"] == password && (settings["tls-replication"] == "yes") == m.Login.TLS
 	if err != nil || !i.isPrimary() && i.primary() == g.notes.Member && sameLogin {
 		return err
 	}

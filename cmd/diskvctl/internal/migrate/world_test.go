@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/acl"
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
@@ -42,6 +43,7 @@ type world struct {
 	link         upstream.State
 	feed         backlog.Position
 	shownOfGroup info
+	replicaRules []string // of replicaUser; nil: no such user
 
 	acknowledged int64
 }
@@ -115,7 +117,9 @@ func (w *world) groupWrites() bool {
 }
 
 func (w *world) redisLinked() bool {
-	return w.follows() == memberAddress && !w.move.Phase.Follows() && w.settings[oldAddress]["masterauth"] == "group"
+	user, password := w.settings[oldAddress]["masteruser"], w.settings[oldAddress]["masterauth"]
+	admitted := user == "" && password == "group" || user == replicaUser && slices.Contains(w.replicaRules, "#"+acl.Hash(password))
+	return w.follows() == memberAddress && !w.move.Phase.Follows() && admitted
 }
 
 // advance replicates, writes, and checks the invariants.
@@ -234,6 +238,10 @@ func (w *world) answerAsGroup(words []string) (v resp.Value) {
 	case words[0] == "REPLICAOF":
 		w.move.End()
 		w.link.Follow("")
+	case words[0] == "ACL" && words[1] == "SETUSER":
+		w.replicaRules = words[3:]
+	case words[0] == "ACL":
+		w.replicaRules = nil
 	case words[0] != "DISKV.MIGRATE":
 	case len(words) == 1:
 		v.Str = w.move.Append(nil)
