@@ -12,6 +12,7 @@ import (
 	"diskv/cmd/diskvd/internal/logqueue"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/certs"
+	"diskv/internal/sys/input"
 )
 
 // frame is what a member and the proxy have in common as processes: the environment, the log, SIGHUP and the report to systemd.
@@ -48,7 +49,7 @@ func (f *frame) newLogger(level slog.Leveler) (*slog.Logger, error) {
 	if f.log.path != "" {
 		out = &f.log
 	}
-	handling := &slog.HandlerOptions{Level: level}
+	handling := &slog.HandlerOptions{Level: level, ReplaceAttr: hidePasswords}
 	switch f.logFormat {
 	case "text":
 		return slog.New(slog.NewTextHandler(out, handling)), nil
@@ -56,6 +57,14 @@ func (f *frame) newLogger(level slog.Leveler) (*slog.Logger, error) {
 		return slog.New(slog.NewJSONHandler(out, handling)), nil
 	}
 	return nil, fmt.Errorf("--log %q: must be text or json", f.logFormat)
+}
+
+// hidePasswords takes the passwords of URLs out of the message and the values of a line of the log.
+func hidePasswords(_ []string, a slog.Attr) slog.Attr {
+	if _, isError := a.Value.Any().(error); isError || a.Value.Kind() == slog.KindString {
+		a.Value = slog.StringValue(input.WithoutPasswords(a.Value.String()))
+	}
+	return a
 }
 
 // openLog opens the file of the log, and logs the warnings about the input. From then on SIGHUP reopens that file, and checks those of TLS.

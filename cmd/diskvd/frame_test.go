@@ -85,3 +85,11 @@ func TestTheListsOfMembersAddUp(t *testing.T) {
 	require.NoError(t, o.complete())
 	require.Equal(t, []string{"a:1", "b:2", "c:3", "d:4"}, o.Members)
 }
+
+func TestNoLineOfTheLogShowsThePasswordOfAURL(t *testing.T) {
+	const location = "s3://key:open/sesame@bucket"
+	var log strings.Builder
+	logger := slog.New(slog.NewJSONHandler(&log, &slog.HandlerOptions{ReplaceAttr: hidePasswords}))
+	logger.Warn("cannot read "+location, "location", location, "error", cli.Usage("list %s", location))
+	require.Equal(t, 3, strings.Count(log.String(), "s3://key:xxxxx@bucket"))
+}

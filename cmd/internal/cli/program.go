@@ -44,13 +44,15 @@ type Program struct {
 	OwnHelp bool
 
 	name     string
-	help     string // the command whose help explains a usage error
+	args     []string // as typed, to find their passwords in messages
+	help     string   // the command whose help explains a usage error
 	writeErr error
 }
 
 // Execute runs the root command.
 func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []string) error {
 	p.name = root.Name()
+	p.args = args
 	p.readInput(root)
 	usage := root.UsageFunc()
 	root.SetUsageFunc(func(cmd *cobra.Command) error {
@@ -75,7 +77,7 @@ func (p *Program) Warnf(format string, args ...any) {
 		p.OnWarning(text)
 		return
 	}
-	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: warning: %s\n", p.name, input.WithoutPasswords(text))
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: warning: %s\n", p.name, input.WithoutPasswords(text, p.args...))
 }
 
 // Exit prints the error of Execute in one line, and returns the exit status.
@@ -90,7 +92,7 @@ func (p *Program) Exit(err error) int {
 	case errors.As(err, &exit) && exit.Err == nil:
 		return exit.Status
 	}
-	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: %s\n", p.name, input.WithoutPasswords(err.Error()))
+	_, _ = fmt.Fprintf(TextOnly(p.Err), "%s: %s\n", p.name, input.WithoutPasswords(err.Error(), p.args...))
 	return exit.Status
 }
 

@@ -66,12 +66,12 @@ func TestLocations(t *testing.T) {
 		_, err := blob.Open(location)
 		require.ErrorContains(t, err, "s3://BUCKET/PREFIX")
 	}
-	for _, location := range []string{"s3://KEY:Sesame@bucket/a", "s3://KEY:Sesame/b/c@bucket/a", "s3://KEY:/Sesame@bucket", "s3://KEY:Sesame@bucket/a@b"} {
+	for _, location := range []string{"s3://KEY:Sesame@bucket/a", "s3://AKIAIOSFODNN7EXAMPLE:Sesame/b/c@bucket/a", "s3://KEY:Sesame+/b@bucket", "s3://KEY:/Sesame@bucket", "s3://KEY:Sesame@bucket/a@b"} {
 		_, err := blob.Open(location)
 		require.ErrorContains(t, err, "set AWS_ACCESS_KEY_ID")
 		require.NotContains(t, err.Error(), "Sesame")
 	}
-	for _, location := range []string{"s3://bucket/me@home", "s3://tenant:Bucket/a", "s3://tenant:bucket/me@home"} {
+	for _, location := range []string{"s3://bucket/me@home", "s3://tenant:Bucket/a", "s3://tenant:bucket/me@home", "s3://tenant:Old_backups/me@home"} {
 		_, err := blob.Open(location)
 		require.NoError(t, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"strings"
 	"time"
 
@@ -33,12 +34,15 @@ type bucket struct {
 
 var errLogin = errors.New("an S3 location takes no login: use s3://BUCKET/PREFIX, and set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 
-// hasLogin reports whether a location is KEY:SECRET@BUCKET. A secret may contain a slash, and its first part would then go to the
-// store, the log and INFO as the name of a bucket. But Ceph has names with a colon too: TENANT:BUCKET.
+// awsKeyID is the form of the access key ids that AWS issues.
+var awsKeyID = regexp.MustCompile(`^A[KS]IA[A-Z0-9]{16}$`)
+
+// hasLogin reports whether a location is certainly KEY:SECRET@BUCKET. A secret may contain a slash, and the whole then looks like
+// TENANT:BUCKET/PREFIX of Ceph. So a valid name passes, unless its tenant is an access key.
 func hasLogin(name, prefix string) bool {
-	_, ofTenant, hasColon := strings.Cut(name, ":")
+	tenant, bucket, hasColon := strings.Cut(name, ":")
 	if hasColon && strings.Contains(prefix, "@") {
-		return s3utils.CheckValidBucketNameStrict(ofTenant) != nil
+		return awsKeyID.MatchString(tenant) || s3utils.CheckValidBucketName(bucket) != nil
 	}
 	return strings.Contains(name, "@")
 }
