@@ -203,6 +203,18 @@ func (r *replicaOf) image() replicaOfImage {
 	return m
 }
 
+// HidePasswords overwrites the passwords of the source and its Sentinels, and the notes of a move, which repeat them. A restore
+// forgets the source, so a backup needs none of them. Their lengths stay, because the size of the state must be equal in a replay.
+func (m *Image) HidePasswords() {
+	if m.level < release.BackupsWithoutPasswords {
+		return
+	}
+	r := &m.replicaOf
+	for _, secret := range []*string{&r.link.Login.Password, &r.move.Sentinels.Login.Password, &r.move.Notes} {
+		*secret = strings.Repeat("x", len(*secret))
+	}
+}
+
 // write adds the records of the source and of the move, unless the group has never had one, and those of the copy.
 func (m *replicaOfImage) write(w *image.Writer) {
 	if m.link != (upstream.State{}) {
@@ -422,6 +434,7 @@ func editSwitchover(c *command.Call) {
 func applySwitchover(c *command.Call, e *switchover.Edit) {
 	s := storeOf(c)
 	move := &s.replicaOf.move
+	e.PasswordBlind = c.Has(release.BackupsWithoutPasswords)
 	forks, refusal := move.Apply(e, &s.replicaOf.link, s.feed.image().end, s.space.Slot)
 	if refusal != "" {
 		c.Fail(refusal)

@@ -97,3 +97,26 @@ func TestReplicaOfNoOneEndsAMove(t *testing.T) {
 	require.Equal(t, switchover.None, f.store.Switchover().Phase)
 	require.Zero(t, f.store.Source().Login)
 }
+
+func TestABackupLacksThePasswordsOfTheSourceAndReplaysAlike(t *testing.T) {
+	login := upstream.Login{Password: "sesame"}
+	start := switchover.Edit{Phase: switchover.Following, Source: "source:6379", Login: login, Notes: "sesame", Sentinels: switchover.Sentinels{Login: login}}
+	f := &follower{machine: newMachine(t)}
+	f.store.RaiseLevel(release.BackupsWithoutPasswords)
+	require.Equal(t, stepDone, f.move(start))
+	f.claim()
+	f.must(upstream.Step{Kind: upstream.Begin, Text: sourceEnd.ID.String(), Offset: sourceEnd.Offset})
+
+	image := f.store.Image()
+	image.HidePasswords()
+	require.NoError(t, image.Records(func(record []byte) error {
+		require.NotContains(t, string(record), "sesame")
+		return nil
+	}))
+	require.Equal(t, login, f.store.Source().Login)
+
+	link := f.store.Source().Link
+	start.Login.Password = "another"
+	require.Equal(t, stepDone, f.move(start))
+	require.Equal(t, link, f.store.Source().Link, "a replay from the backup cannot compare the passwords")
+}

@@ -1,7 +1,10 @@
 package server_test
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"io"
 	"runtime"
 	"testing"
 	"time"
@@ -10,6 +13,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
+	"diskv/snapshot"
 	"diskv/tests/bubble"
 )
 
@@ -49,12 +53,39 @@ func TestBackupMakesLittleGarbage(t *testing.T) {
 	})
 }
 
+func TestABackupLacksThePasswordOfTheSource(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		c := steadyGroup(t, 1).dialLeader()
+		require.Equal(t, "OK", c.do("CONFIG SET masteruser mover masterauth sesame"))
+		require.Contains(t, c.do("DISKV.BACKUP BEGIN"), ".snap")
+		var file []byte
+		readBackup(t, c, func(chunk []byte) { file = append(file, chunk...) })
+		r, err := snapshot.OpenStream("backup", io.NopCloser(bytes.NewReader(file)), int64(len(file)))
+		require.NoError(t, err)
+		defer func() { _ = r.Close() }()
+		var records string
+		for record, err := r.Next(); !errors.Is(err, io.EOF); record, err = r.Next() {
+			require.NoError(t, err)
+			records += string(record)
+		}
+		require.Contains(t, records, "mover")
+		require.NotContains(t, records, "sesame")
+	})
+}
+
 func finishBackup(t *testing.T, c *conn) {
+	t.Helper()
+	readBackup(t, c, func([]byte) {})
+}
+
+func readBackup(t *testing.T, c *conn, take func(chunk []byte)) {
 	t.Helper()
 	for chunk := []byte{0}; len(chunk) > 0; {
 		v, err := c.Do("DISKV.BACKUP", "READ")
 		require.NoError(t, err)
 		require.Equal(t, resp.KindBulk, v.Kind)
 		chunk = v.Str
+		take(chunk)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"diskv/datadir/archive"
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/reserve"
 )
@@ -30,6 +31,9 @@ func (n *Node) exportToArchive(id archive.ID, state *replica.SnapshotTask) (key 
 
 // exportState is [archive.Export] within the reserve. It takes the image out of state.
 func (n *Node) exportState(id archive.ID, state *replica.SnapshotTask) (key string, e *export) {
+	if image, ok := state.Image.(*kv.Image); ok {
+		image.HidePasswords()
+	}
 	e = new(export)
 	key, e.content = archive.ExportPaced(id, readOnce(*state), n.reserve.Pressed)
 	state.Image = nil

@@ -155,6 +155,18 @@ type Edit struct {
 	// A start, which is an edit to Following with a Source, also replaces these.
 	Login     upstream.Login
 	Sentinels Sentinels
+
+	// PasswordBlind means that the result must not depend on the stored password, which a backup lacks. The store sets it
+	// by its level, and it has no encoding.
+	PasswordBlind bool
+}
+
+// renews reports whether a start with the present source needs a new link for its login. A link that works needs no new password.
+func (e *Edit) renews(link *upstream.State) bool {
+	if e.PasswordBlind {
+		return link.Phase == upstream.Connecting || link.Login.User != e.Login.User || link.Login.TLS != e.Login.TLS
+	}
+	return link.Login != e.Login
 }
 
 func (e *Edit) starts() bool { return !e.Redirect && e.Phase == Following && e.Source != "" }
@@ -180,7 +192,7 @@ func (s *State) Apply(e *Edit, link *upstream.State, feed backlog.Position, slot
 	}
 	switch {
 	case e.starts():
-		if link.Login != e.Login && link.Address == e.Source {
+		if e.renews(link) && link.Address == e.Source {
 			link.Phase = upstream.Stopped // so that Follow begins a new link at once
 		}
 		s.Source = e.Source

@@ -87,7 +87,7 @@ func TestSwitchConcernsOneServer(t *testing.T) {
 
 var (
 	goldenState = State{2, Switched, "a:1", watchers, "{}", false, last, backlog.ID{0xcc}}
-	goldenEdit  = Edit{2, Following, "a:1", false, last, "{}", false, upstream.Login{Password: "q"}, watchers}
+	goldenEdit  = Edit{2, Following, "a:1", false, last, "{}", false, upstream.Login{Password: "q"}, watchers, false}
 )
 
 func TestGoldenBytes(t *testing.T) {
