@@ -102,13 +102,19 @@ func TestASkippedMessageIsAGapForThoseWhoLackIt(t *testing.T) {
 	require.True(t, behind.Pass(plain(peer, 9)))
 }
 
-func TestWhatTheCursorDoesNotKnowIsAGapAndIsNotReplayed(t *testing.T) {
+func TestASourceThatTheCursorLacksIsReplayedWholeOrIsAGap(t *testing.T) {
 	r, c := keeping()
 	r.Lose(plain(stranger, 0))
 	_, gap := resumeAt(r, c)
 	require.False(t, gap, "it has published nothing")
 	publish(r, plain(stranger, 1), "a")
 	ids, gap := resumeAt(r, c)
+	require.Equal(t, []ID{plain(stranger, 1)}, ids)
+	require.False(t, gap)
+	_, messages := r.Replay(nil, nil)
+	require.Empty(t, messages, "a new subscriber")
+	publish(r, plain(stranger, 3), "a")
+	ids, gap = resumeAt(r, c)
 	require.Empty(t, ids)
 	require.True(t, gap)
 
@@ -174,11 +180,13 @@ func TestOnlyAnUnansweredMessageHasACopy(t *testing.T) {
 	require.Equal(t, InOrder, turns.Take(again(5)))
 	require.Equal(t, Doubled, turns.Take(first(4)), "the first copy is late")
 	require.Equal(t, Overtaken, turns.Take(first(1)), "it was answered")
+	require.Equal(t, InOrder, turns.Take(Turn{7, 6, Span{6, 6}}))
+	require.Equal(t, Doubled, turns.Take(first(2)), "it is from the failure before the last")
 	require.Equal(t, InOrder, turns.Take(Turn{Publisher: 8, Number: 3}))
 	require.Equal(t, InOrder, turns.Take(Turn{}))
 
-	require.False(t, turns.Skips(first(6)))
-	require.True(t, turns.Skips(first(7)))
+	require.False(t, turns.Skips(first(7)))
+	require.True(t, turns.Skips(first(8)))
 	require.False(t, turns.Skips(Turn{Publisher: 9, Number: 7}), "its earlier messages may be old")
 }
 

@@ -214,18 +214,21 @@ func (r *Ring) Position() (p Position) {
 }
 
 // Replay returns the kept messages behind a cursor in their order, and the position from which they go on. It selects them
-// by their channels, unless that is nil. A source that the cursor lacks may be older than the subscription, so it is not replayed.
+// by their channels, unless that is nil. A source that the cursor lacks may be older than the subscription. It is replayed only if
+// the ring has all its messages, as for a process that has started while the subscriber was away.
 func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*Message) {
 	from = r.Position()
 	var passed Cursor
 	for i, s := range r.shown() {
 		known := c.find(s.Latest.Source)
-		if known < 0 {
+		if known < 0 && (len(c) == 0 || s.dropped != Seq{}) {
 			continue
 		}
 		id := ID{s.Latest.Source, s.dropped}
 		from[i] = Progress{Latest: id, Missed: s.dropped}
-		id.Seq = later(id.Seq, c[known].Seq)
+		if known >= 0 {
+			id.Seq = later(id.Seq, c[known].Seq)
+		}
 		passed = append(passed, id)
 	}
 	from = slices.DeleteFunc(from, func(p Progress) bool { return c.find(p.Latest.Source) < 0 && r.hasEnded(p.Latest.Source) })

@@ -84,7 +84,7 @@ type Turns struct {
 }
 
 type lastTurn struct {
-	number     uint64
+	got        Span // the last numbers, which have come without a hole
 	unanswered Span
 }
 
@@ -94,10 +94,12 @@ func (all *Turns) Take(t Turn) Order {
 		return InOrder
 	}
 	switch last := all.last(t.Publisher); {
-	case t.Number > last.number:
-		all.remember(t)
+	case t.Number > last.got.Last:
+		last.got.Add(t.Number)
+		last.unanswered = t.Unanswered
+		all.remember(t.Publisher, last)
 		return InOrder
-	case t.Number == last.number || t.Unanswered.has(t.Number) || last.unanswered.has(t.Number):
+	case last.got.has(t.Number) || t.Unanswered.has(t.Number) || last.unanswered.has(t.Number):
 		return Doubled
 	}
 	return Overtaken
@@ -106,7 +108,7 @@ func (all *Turns) Take(t Turn) Order {
 // Skips reports whether a message leaves out earlier ones of a known publisher. Its former member may have relayed them too slowly.
 func (all *Turns) Skips(t Turn) bool {
 	last := all.last(t.Publisher)
-	return last.number != 0 && t.Number > last.number+1
+	return last.got.Last != 0 && t.Number > last.got.Last+1
 }
 
 func (all *Turns) last(publisher uint64) lastTurn {
@@ -116,14 +118,14 @@ func (all *Turns) last(publisher uint64) lastTurn {
 	return all.older[publisher]
 }
 
-func (all *Turns) remember(t Turn) {
+func (all *Turns) remember(publisher uint64, last lastTurn) {
 	if len(all.recent) >= maxPublishers {
 		all.Age()
 	}
 	if all.recent == nil {
 		all.recent = make(map[uint64]lastTurn)
 	}
-	all.recent[t.Publisher] = lastTurn{t.Number, t.Unanswered}
+	all.recent[publisher] = last
 }
 
 // Age forgets the publishers that have been silent since the call before. Calls must be at least [KeepTime] apart, because a proxy

@@ -47,6 +47,8 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	}
 	if c.session.Subs.Resumable() {
 		c.member.keeping.begin(c.member)
+	}
+	if c.session.Relay {
 		c.member.Recovery.CatchUp()
 	}
 	c.member.subscriptionOrder.await(c)
@@ -93,8 +95,15 @@ func unsubscribe(kind pubsub.Kind) func(*Client, [][]byte) {
 
 // holdConfirmations keeps the next confirmations from the client until this member would notice a missed message, and the scripts at
 // all members count the new subscriptions. A pipeline of them waits once.
+//
+// A subscriber that resumes has had its confirmations. Its replay must not wait for the member that it has lost, because this one
+// may be the next to restart.
 func holdConfirmations(c *Client) {
-	if !c.session.Sentinel {
+	switch {
+	case c.session.Sentinel:
+	case len(c.session.Subs.Cursor) > 0:
+		c.conn.BeforeNextWrite(c.member.Recovery.Begin)
+	default:
 		c.conn.BeforeNextWrite(c.member.awaitCounted)
 	}
 }

@@ -151,6 +151,25 @@ func TestASubscriberOutlastsARollingRestart(t *testing.T) {
 	})
 }
 
+func TestASubscriberOutlastsARollingRestartWithoutPauses(t *testing.T) {
+	virtual(t)
+	scenario(t, 3, func(r *rig, _ *app) {
+		a := r.connect()
+		a.do("SUBSCRIBE c")
+		var sent []string
+		for i := range 9 {
+			r.Stop(i % 3)
+			sent = append(sent, strconv.Itoa(i))
+			r.Do((i+1)%3, "PUBLISH", "c", sent[i])
+			time.Sleep(proxy.ProbeInterval / 2) // the start of a process, which is shorter than the wait for a silent member
+			r.Run(i % 3)
+			r.AwaitReady()
+		}
+		a.hears(strings.Join(sent, " "))
+		require.Zero(r.t, r.proxy.status().Gaps)
+	})
+}
+
 // closingRig is a proxy with the default of diskvd, which closes a subscriber at a gap.
 func (r *rig) closingRig() *rig { return rigFor(r.t, r.Group, Options{CloseOnGap: true}) }
 
