@@ -134,16 +134,11 @@ func TestACursorKeepsABoundedNumberOfFormerSources(t *testing.T) {
 
 func TestAnIdleSubscriberNeedsNoPositionForWritesWithoutMessages(t *testing.T) {
 	r, _ := keeping()
-	changes := func(slot uint64) bool {
-		before := r.Version()
-		r.Reach(EndOfSlot(slot))
-		return r.Version() != before
-	}
-	require.True(t, changes(1), "a new process may lack the earlier slots")
-	for range settleTicks {
-		r.Tick(plenty)
-	}
-	require.False(t, changes(2))
+	before := r.Version()
+	r.Reach(EndOfSlot(2))
+	require.Equal(t, before, r.Version())
+	r.Introduce(stranger)
+	require.NotEqual(t, before, r.Version())
 	require.Equal(t, EndOfSlot(2), r.Position()[1].Latest)
 }
 

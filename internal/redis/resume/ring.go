@@ -16,8 +16,6 @@ const (
 	forgetTicks = 600
 	// maxKnown bounds the sources of a ring. Each process of a cluster has up to two.
 	maxKnown = 2048
-	// settleTicks is the time after the start of a process in which it learns where its log begins.
-	settleTicks = 2
 )
 
 // Ring has the progress of each source at one member, and the last messages.
@@ -29,9 +27,6 @@ type Ring struct {
 	wantedUntil int64
 	version     uint64 // of the position
 	news        bool   // the position has a new source, or a new missed message
-	// settledAt is the tick up to which positions follow the log even without messages. A process that has just started lacks the
-	// earlier slots, so only a cursor that has passed them can resume there.
-	settledAt int64
 }
 
 // source is the progress of one source, in which Missed <= dropped <= Latest.
@@ -60,9 +55,6 @@ func (r *Ring) source(name Source) *source {
 	if len(r.sources) >= maxKnown {
 		oldest := slices.MinFunc(r.sources[2:], func(a, b *source) int { return cmp.Compare(a.heard, b.heard) })
 		r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return s == oldest })
-	}
-	if len(r.sources) >= 2 {
-		r.settledAt = r.ticks + settleTicks
 	}
 	s := &source{Progress: Progress{Latest: ID{Source: name}}, heard: r.ticks}
 	r.sources = append(r.sources, s)
@@ -131,15 +123,12 @@ func (r *Ring) Lose(id ID) {
 	}
 }
 
-// Reach notes that the log has come as far as id, and that the ring has got all its messages. An idle subscriber need not learn that.
+// Reach notes that the log has come as far as id, and that the ring has got all its messages. That changes no version, so idle
+// subscribers cost nothing. Their cursors catch up when a new process appears, which lacks the slots before its start.
 func (r *Ring) Reach(id ID) {
 	s := r.source(id.Source)
-	if !s.Latest.Before(id.Seq) {
-		return
-	}
-	s.Latest = id
-	if r.ticks < r.settledAt {
-		r.version++
+	if s.Latest.Before(id.Seq) {
+		s.Latest = id
 	}
 }
 

@@ -17,14 +17,15 @@ type Listener struct {
 	node   *node.Node
 	broker *Broker
 
-	store *kv.Store // nil until the member knows its first leader
+	store    *kv.Store
+	starting bool // the member has yet to know its first leader
 	// missed is the last slot of the group at that moment. Up to it, the member only
 	// catches up. Its subscribers may have got these messages from another member.
 	missed paxos.Slot
 	// inherited is the last slot of earlier leaders, while this member leads.
 	inherited paxos.Slot
 	leading   bool
-	// early means that the member had subscribers before it knew missed. The messages up to it may be newer than their subscriptions.
+	// early means that the member had subscribers while it was starting. The messages up to missed may be newer than their subscriptions.
 	early bool
 
 	last    resume.ID  // of the last logged message
@@ -39,7 +40,7 @@ type Request interface {
 }
 
 // NewListener returns the listener of a member.
-func NewListener(n *node.Node, b *Broker) *Listener { return &Listener{node: n, broker: b} }
+func NewListener(n *node.Node, b *Broker) *Listener { return &Listener{node: n, broker: b, starting: true} }
 
 // Follow connects the listener to the replica's present store and role.
 func (l *Listener) Follow(r *replica.Replica) {
@@ -52,12 +53,12 @@ func (l *Listener) Follow(r *replica.Replica) {
 		return
 	}
 	l.followGroup(r)
-	if !known {
-		return
-	}
-	if l.store == nil {
-		l.missed = max(l.inherited, l.node.LeaderCommit())
+	if l.starting {
 		l.early = l.broker.Bytes() > 0
+	}
+	if l.starting && known {
+		l.starting = false
+		l.missed = max(l.missed, l.inherited, l.node.LeaderCommit())
 	}
 	if store := node.StoreOf(r); store != l.store {
 		l.replaceStore(store)
@@ -90,7 +91,7 @@ func (l *Listener) Inherited() (slot paxos.Slot, leading bool) { return l.inheri
 // CaughtUp reports whether a store has reached the slots that the group chose while this
 // member was away.
 func (l *Listener) CaughtUp(store *kv.Store) bool {
-	return l.store != nil && paxos.Slot(store.Slot()) >= l.missed
+	return !l.starting && paxos.Slot(store.Slot()) >= l.missed
 }
 
 // replaceStore changes the store. The replacement of a wrong state applies old slots again,
@@ -98,34 +99,31 @@ func (l *Listener) CaughtUp(store *kv.Store) bool {
 func (l *Listener) replaceStore(store *kv.Store) {
 	if l.store != nil {
 		l.missed = max(l.missed, paxos.Slot(l.store.Slot()))
-		if paxos.Slot(store.Slot()) > l.missed || l.early {
+		if paxos.Slot(store.Slot()) > l.missed || l.early && store.Slot() > l.store.Slot() {
 			l.early = false
 			l.broker.feed.skip()
 		}
 	}
 	l.store = store
-	l.broker.feed.lose(resume.EndOfSlot(max(uint64(l.missed), store.Slot())))
+	l.broker.feed.lose(resume.EndOfSlot(store.Slot()))
 }
 
 // fresh reports whether subscribers may get the messages of the store's present slot.
-func (l *Listener) fresh() bool { return paxos.Slot(l.store.Slot()) > l.missed }
+func (l *Listener) fresh() bool { return !l.starting && paxos.Slot(l.store.Slot()) > l.missed }
 
 // publish delivers a publication of the store. Each member serves its own subscribers. Only
 // the leader that proposed the command tells the other groups.
 func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
-	if !l.fresh() {
-		if l.early {
-			l.early = false
-			l.broker.feed.skip()
-		}
-		return
-	}
 	id := l.name(p)
 	crosses := p.Scope == kv.ToCluster && l.store.Sharded() || p.Scope == kv.ToGroup && l.store.ClusterScope()
 	var crossing resume.Label
 	if crosses && id.Source == resume.Log && r.Level() >= release.RecoveredMessages {
 		crossing = resume.Label{ID: resume.ID{Source: resume.LogOf(uint64(r.Identity().Cluster)), Seq: id.Seq}, After: l.crossed.Seq}
 		l.crossed = crossing.ID
+	}
+	if !l.fresh() {
+		l.skip(id)
+		return
 	}
 	if l.broker.Listens() {
 		l.broker.feed.post(p, id, crossing)
@@ -139,6 +137,15 @@ func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	proposed := leading && l.leading && paxos.Slot(l.store.Slot()) > l.inherited
 	if proposed && crosses {
 		l.broker.outgoing.post(p, resume.ID{}, crossing)
+	}
+}
+
+// skip leaves out a message from the time in which the member was away.
+func (l *Listener) skip(id resume.ID) {
+	l.broker.feed.lose(id)
+	if l.early {
+		l.early = false
+		l.broker.feed.skip()
 	}
 }
 
