@@ -161,7 +161,7 @@ func TestASubscriberOutlastsARollingRestartWithoutPauses(t *testing.T) {
 			r.Stop(i % 3)
 			sent = append(sent, strconv.Itoa(i))
 			r.Do((i+1)%3, "PUBLISH", "c", sent[i])
-			time.Sleep(proxy.ProbeInterval / 2) // the start of a process, which is shorter than the wait for a silent member
+			time.Sleep(proxy.ProbeInterval + proxy.TickInterval/2) // the proxy notices; a member would still wait for a silent one
 			r.Run(i % 3)
 			r.AwaitReady()
 		}
