@@ -186,7 +186,7 @@ func (d *valueDisk) scrub() {
 // recordsOf returns a reader at the first record of a snapshot; see encodeSnapshot.
 func recordsOf(snapshot []byte) *wire.Reader {
 	r := wire.NewReader(snapshot)
-	r.Fixed(6 * 8)
+	r.Fixed(8 * 8)
 	r.Bytes(len(snapshot)) // the hard state
 	return r
 }
