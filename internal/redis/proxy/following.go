@@ -83,7 +83,7 @@ func (c *Conn) passHeld(turn resume.Turn) {
 
 // passMessage passes on the copies of a message, unless they lie behind a gap that is about to close the connection.
 func (c *Conn) passMessage(copies []byte) {
-	if !c.absence.gap || !c.CloseOnGap {
+	if !c.absence.gap || !c.closesAtGap() {
 		c.send(copies)
 	}
 }

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/internal/redis/resume"
@@ -49,7 +50,7 @@ func (c *Conn) watchAbsence() (acted bool) {
 		return false
 	}
 	switch {
-	case c.CloseOnGap && c.now-a.servedAt >= c.Patience:
+	case c.now-a.servedAt >= c.Patience && c.closesAtGap():
 		c.noteGap()
 		c.closeAtGap()
 	case a.begun && !a.gap && c.now-a.since > resume.KeepTime:
@@ -115,7 +116,18 @@ func (c *Conn) closeAtGap() {
 	switch {
 	case c.awaitsResult():
 		c.closeCaller()
-	case c.CloseOnGap:
+	case c.closesAtGap():
 		c.close()
 	}
+}
+
+// closesAtGap reports whether a gap ends the connection. A worker of Celery would then also drop the connection that fetches its tasks,
+// with a task that it has yet to read. So it stays connected: it can do without the remote control and the events of a moment.
+func (c *Conn) closesAtGap() bool {
+	for pattern := range c.state.subscribed[patterns] {
+		if strings.HasSuffix(pattern, ".pidbox") || strings.Contains(pattern, "celeryev/worker.") {
+			return false
+		}
+	}
+	return c.CloseOnGap
 }

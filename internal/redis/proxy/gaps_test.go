@@ -99,6 +99,21 @@ func TestAMessageThatTheMemberHasMissedIsAGap(t *testing.T) {
 	require.True(t, celery.Closed())
 }
 
+func TestAGapClosesNoWorkerOfCelery(t *testing.T) {
+	for pattern, closes := range map[string]bool{"/0.celery.pidbox": false, "/0.celeryev/worker.*": false, "/0.celeryev/*": true} {
+		s := newScript(t)
+		s.CloseOnGap = true
+		c := s.follower("c")
+		c.say("PSUBSCRIBE " + pattern)
+		c.answer("PSUBSCRIBE .*", push("psubscribe", pattern, "2"))
+		c.hears(".*")
+		s.states["b"], s.states["c"] = "dead", "dead"
+		s.pass(proxy.ProbeInterval)
+		c.answer("", position(3, 3))
+		require.Equal(t, closes, c.Closed(), pattern)
+	}
+}
+
 func TestEachMemberIsAskedForMissedMessages(t *testing.T) {
 	for gaps, last := range []string{position(1, 1) + push("message", "c", "2") + mark(2), position(2, 2)} {
 		s := newScript(t)
