@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/push"
 	"diskv/kv"
+	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/pubsub"
 	"diskv/server/route"
@@ -50,6 +51,8 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	}
 	if c.session.Relay {
 		c.member.Recovery.CatchUp()
+	} else if !c.session.Sentinel {
+		c.member.awaitFirstLeader()
 	}
 	c.member.subscriptionOrder.await(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) {
@@ -58,6 +61,15 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	})
 	if refusal != "" {
 		c.fail(refusal)
+	}
+}
+
+// awaitFirstLeader waits briefly at a member that has just started. Only its first leader tells which slots are older than a
+// subscription, and a message in a doubtful slot would end it.
+func (m *Member) awaitFirstLeader() {
+	if !m.Router.View().HadLeader {
+		m.Router.AwaitElection()
+		_ = m.Node.Do(func(*replica.Replica) {}) // the round that has found the leader ends first
 	}
 }
 
