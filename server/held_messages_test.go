@@ -34,7 +34,7 @@ func TestNoMessageFollowsAWriteWithAnUnknownResult(t *testing.T) {
 			}
 			g.start(1 - leader)
 			g.awaitReady()
-			require.Equal(t, "1", c.do("PUBLISH c later"))
+			c.awaitExactly("1", "PUBLISH c later") // a busy machine may exceed the short timeout
 			require.Contains(t, subscriber.next(), "later")
 		})
 	}

@@ -40,7 +40,9 @@ type Request interface {
 }
 
 // NewListener returns the listener of a member.
-func NewListener(n *node.Node, b *Broker) *Listener { return &Listener{node: n, broker: b, starting: true} }
+func NewListener(n *node.Node, b *Broker) *Listener {
+	return &Listener{node: n, broker: b, starting: true}
+}
 
 // Follow connects the listener to the replica's present store and role.
 func (l *Listener) Follow(r *replica.Replica) {

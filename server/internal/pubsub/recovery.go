@@ -195,7 +195,7 @@ func (r *Recovery) AppendMessages(dst []byte, id resume.ID) []byte {
 	dst = resp.AppendArray(dst, 1+messageFields*len(messages))
 	dst = resp.AppendBulk(dst, from.Append(nil))
 	for _, m := range messages {
-		dst = resp.AppendBulk(dst, m.Label.Append(nil))
+		dst = resp.AppendBulk(dst, m.Append(nil))
 		dst = resp.AppendBulk(dst, commandOf(m.Shard))
 		dst = append(dst, m.Body...)
 	}

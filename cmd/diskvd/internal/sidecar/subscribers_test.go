@@ -213,7 +213,8 @@ func TestAnIdleSubscriberGetsNoBytes(t *testing.T) {
 			r.gates[0].set(func() { bytes = r.gates[0].passed[fromMember] })
 			return bytes
 		}
-		require.Equal(r.t, passed(), passed())
+		settled := passed()
+		require.Equal(r.t, settled, passed())
 		r.missing("PUBLISH c 1")
 		a.hears("1")
 		require.Zero(r.t, r.proxy.status().Gaps)
