@@ -296,7 +296,7 @@ func TestAnUnansweredMessageArrivesOnceAndInOrder(t *testing.T) {
 				for _, s := range subscribers {
 					s.do("SUBSCRIBE c")
 				}
-				publisher.check("PUBLISH c 1", ":3")
+				publisher.check("PUBLISH c 1; SET n 0", ":3 +OK") // the proxy has its sessions, so the cut meets the next round
 				r.gates[0].set(func() { r.gates[0].cuts = []cut{{direction, 0}} })
 				publisher.check("PUBLISH c 2; INCR n; PUBLISH c 3; INCR n", ":3 :1 :3 :2")
 				publisher.check("PUBLISH c 4", ":3")
