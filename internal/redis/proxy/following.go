@@ -92,7 +92,7 @@ func (c *Conn) passMessage(copies []byte) {
 func (c *Conn) ageTurns() {
 	if c.link.phase != serving || !c.members.Ready() {
 		c.turnsAgedAt = c.now
-	} else if c.now-c.turnsAgedAt > resume.KeepTime {
+	} else if c.now-c.turnsAgedAt > resume.RepeatTime {
 		c.turnsAgedAt = c.now
 		c.turns.Age()
 	}

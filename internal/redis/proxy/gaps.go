@@ -1,8 +1,8 @@
 package proxy
 
 import (
+	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/resume"
@@ -121,11 +121,14 @@ func (c *Conn) closeAtGap() {
 	}
 }
 
-// closesAtGap reports whether a gap ends the connection. A worker of Celery would then also drop the connection that fetches its tasks,
-// with a task that it has yet to read. So it stays connected: it can do without the remote control and the events of a moment.
+// ofKombu matches the patterns of kombu, the transport of Celery: /DB.EXCHANGE behind any prefix of keys, or a default exchange alone.
+var ofKombu = regexp.MustCompile(`(^|[\W_])/\d+\.\w|\.pidbox|celeryev`)
+
+// closesAtGap reports whether a gap ends the connection. A worker of Celery would recover no message by that. It would only drop the
+// connection that fetches its tasks too, with a task that it has yet to read.
 func (c *Conn) closesAtGap() bool {
 	for pattern := range c.state.subscribed[patterns] {
-		if strings.HasSuffix(pattern, ".pidbox") || strings.Contains(pattern, "celeryev/worker.") {
+		if ofKombu.MatchString(pattern) {
 			return false
 		}
 	}

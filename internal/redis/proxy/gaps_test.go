@@ -100,7 +100,9 @@ func TestAMessageThatTheMemberHasMissedIsAGap(t *testing.T) {
 }
 
 func TestAGapClosesNoWorkerOfCelery(t *testing.T) {
-	for pattern, closes := range map[string]bool{"/0.celery.pidbox": false, "/0.celeryev/worker.*": false, "/0.celeryev/*": true} {
+	for pattern, closes := range map[string]bool{
+		"/0.celery.pidbox": false, "/0.celeryev/worker.*": false, "shop:/3.broadcast": false, "celeryev": false, "news.*": true, "/api/1.users.*": true,
+	} {
 		s := newScript(t)
 		s.CloseOnGap = true
 		c := s.follower("c")
@@ -253,8 +255,9 @@ func TestASubscriberGetsOneCopyOfAMessageAndNoneOutOfOrder(t *testing.T) {
 }
 
 func TestAMessageIsRepeatedOnlyWhileItsSubscribersKnowIt(t *testing.T) {
-	for away, reply := range map[time.Duration]string{0: ":1", resume.KeepTime: "-UNKNOWNRESULT .*"} {
+	for away, reply := range map[time.Duration]string{0: ":1", 2 * resume.KeepTime: ":1", resume.RepeatTime: "-UNKNOWNRESULT .*"} {
 		s := newScript(t)
+		s.Patience = time.Hour
 		s.level = "0.8"
 		s.pass(proxy.ProbeInterval)
 		c := talk{s.Open(), s}
@@ -264,7 +267,7 @@ func TestAMessageIsRepeatedOnlyWhileItsSubscribersKnowIt(t *testing.T) {
 		s.pass(away)
 		c.cut()
 		c.greetFollowing()
-		if away == 0 {
+		if reply == ":1" {
 			c.answer("(?s)DISKV.AWAITED .+ PUBLISH news m", ":1")
 		}
 		c.hears(reply)

@@ -13,7 +13,7 @@ import (
 // old turn, and whoever has got it drops the copy (see [resume.Turn]). Where nobody would know the copy, the reply is UNKNOWNRESULT.
 
 var errMessageUnknown = resp.AppendError(nil, verdict.UnknownResult+" the message may have been published: its member has failed before the reply, "+
-	"and the proxy can repeat a message only for 5 s, from feature level 0.8")
+	"and the proxy can repeat a message only for 30 s, from feature level 0.8")
 
 // turnOf numbers a new message, and returns the turn of the message. That is zero for a member that would not understand it.
 func (c *Conn) turnOf(cmd *command) resume.Turn {
@@ -54,7 +54,7 @@ func (c *Conn) loseMessage(cmd *command) {
 // giveUpLateMessages answers the messages whose first copy the subscribers may have forgotten.
 func (c *Conn) giveUpLateMessages() {
 	for _, cmd := range c.queue[:min(len(c.queue), maxRound)] {
-		if cmd.unanswered && cmd.answer == nil && c.now-cmd.numberedAt > resume.KeepTime {
+		if cmd.unanswered && cmd.answer == nil && c.now-cmd.numberedAt > resume.RepeatTime {
 			c.giveUpMessage(cmd)
 		}
 	}

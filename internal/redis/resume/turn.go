@@ -2,6 +2,7 @@ package resume
 
 import (
 	"encoding/binary"
+	"time"
 
 	"diskv/internal/wire"
 )
@@ -75,6 +76,9 @@ const (
 	Overtaken
 )
 
+// RepeatTime is the time for which a proxy sends an unanswered message again. It is as long as a write waits there by default.
+const RepeatTime = 30 * time.Second
+
 // maxPublishers is the number of publishers at which [Turns] ages early.
 const maxPublishers = 1 << 16
 
@@ -128,8 +132,7 @@ func (all *Turns) remember(publisher uint64, last lastTurn) {
 	all.recent[publisher] = last
 }
 
-// Age forgets the publishers that have been silent since the call before. Calls must be at least [KeepTime] apart, because a proxy
-// repeats a message for that long.
+// Age forgets the publishers that have been silent since the call before. Calls must be at least [RepeatTime] apart.
 func (all *Turns) Age() {
 	all.older = all.recent
 	all.recent = nil

@@ -41,7 +41,7 @@ type keeper struct {
 }
 
 // turnTime is the least time for which a member knows a message of a proxy. Its copy may wait for a majority, and then for this member.
-const turnTime = 30 * time.Second
+const turnTime = 2 * resume.RepeatTime
 
 func newKeeper(memory *mempool.Pool) *keeper {
 	return &keeper{
