@@ -1,7 +1,7 @@
 package proxy
 
 import (
-	"regexp"
+	"maps"
 	"slices"
 	"time"
 
@@ -121,16 +121,7 @@ func (c *Conn) closeAtGap() {
 	}
 }
 
-// ofKombu matches the patterns of kombu, the transport of Celery: /DB.EXCHANGE behind any prefix of keys, or a default exchange alone.
-var ofKombu = regexp.MustCompile(`(^|[\W_])/\d+\.\w|\.pidbox|celeryev`)
-
-// closesAtGap reports whether a gap ends the connection. A worker of Celery would recover no message by that. It would only drop the
-// connection that fetches its tasks too, with a task that it has yet to read.
+// closesAtGap reports whether a gap ends the connection.
 func (c *Conn) closesAtGap() bool {
-	for pattern := range c.state.subscribed[patterns] {
-		if ofKombu.MatchString(pattern) {
-			return false
-		}
-	}
-	return c.CloseOnGap
+	return c.CloseOnGap && !resume.OutlastsGaps(maps.Keys(c.state.subscribed[patterns]))
 }

@@ -1,6 +1,7 @@
 package pubsub
 
 import (
+	"maps"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -126,7 +127,9 @@ func (k *keeper) reach(seen resume.Sighting) {
 // dropDirect closes the subscribers that have no other way to learn of a loss.
 func (k *keeper) dropDirect() {
 	for s := range k.direct {
-		s.Receiver.Drop()
+		if !resume.OutlastsGaps(maps.Keys(s.names[Patterns])) {
+			s.Receiver.Drop()
+		}
 	}
 }
 
