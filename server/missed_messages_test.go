@@ -15,14 +15,18 @@ import (
 )
 
 // refuse ends each new connection to a member. The members keep those for their log, so only their messages get lost.
-func (g *group) refuse(i int) {
+func (g *group) refuse(i int) (reopen func()) {
 	g.t.Helper()
-	l, _ := g.divert(i)
+	l, moved := g.divert(i)
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			_ = c.Close()
 		}
 	}()
+	return func() {
+		require.NoError(g.t, l.Close())
+		require.NoError(g.t, bubble.RenameSocket(moved, strings.TrimSuffix(moved, ".moved")))
+	}
 }
 
 // relayer returns a function that gives a message to a member, as another one would.
@@ -142,7 +146,7 @@ func TestANewSubscriberMissesNothingThatIsOlder(t *testing.T) {
 func TestAMessageWithoutAMajorityGetsNoCountAndClosesNobody(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 3, littleMemory)
+		g := steadyGroup(t, 3, littleMemory, func(o *server.Options) { o.Replica.RequestTimeout = time.Second })
 		c, s := g.dial(0), g.dial(1)
 		toSubscriber := g.relayer(1)
 		g.refuse(1)
@@ -154,6 +158,26 @@ func TestAMessageWithoutAMajorityGetsNoCountAndClosesNobody(t *testing.T) {
 		s.awaitPayload("small")
 		require.Equal(t, "1", toSubscriber(labelOf(1, 1), "next"))
 		s.awaitPayload("next")
+	})
+}
+
+func TestAMessageInFlightOutlastsAnOutageLikeAWrite(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3)
+		c, near, far := g.dial(0), g.dial(0), g.dial(1)
+		reopen := g.refuse(1)
+		g.refuse(2)
+		near.do("SUBSCRIBE a")
+		far.do("SUBSCRIBE a")
+		require.NoError(t, c.Send("PUBLISH", "a", "first"))
+		far.awaitPayload("first") // its member has fetched the message, but the publisher cannot know that
+		reopen()
+		require.Equal(t, "2", c.receive())
+		require.Equal(t, "2", c.do("PUBLISH a second"))
+		near.awaitPayload("first")
+		near.awaitPayload("second")
+		far.awaitPayload("second")
 	})
 }
 

@@ -8,16 +8,18 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 )
 
 // relays carry published messages to other members, outside the log. They use
 // connections of their own, so they never delay a heartbeat.
 //
 // Invariants:
-//  1. A member gets each message at most once, and in the order of the calls.
+//  1. A member gets the messages in the order of the calls. From level 0.8 it may get one again, and knows it by its ID.
 //  2. A publisher waits for the members that answer in time. So it cannot outrun them.
 //  3. Messages without a waiting publisher have a memory limit for each member.
-//  4. A publisher also waits for a majority of its group, and learns which messages have reached none.
+//  4. A publisher also waits for a majority of its group, and learns which messages have reached none. Until then its messages
+//     outlast a failed link, so a short outage fails no message that would fail no write.
 type relays struct {
 	links   *outbound
 	dropped atomic.Int64
@@ -69,6 +71,7 @@ type receipt struct {
 	doubtful   int // messages without a majority
 	open       int // replies of voters that may still come
 	decided    chan struct{}
+	repeats    bool // a message without a majority stays in the queues of the voters
 }
 
 const (
@@ -95,12 +98,24 @@ func (m *relayed) settle(receivers int64, arrived bool) {
 	if m.votes && !r.isDecided() {
 		r.vote(m.index, arrived)
 	}
-	if m.awaited {
-		r.missing--
-		if r.missing == 0 {
-			close(r.done)
-		}
+	m.release()
+}
+
+// release lets the publisher go on without this reply, once it has a majority.
+func (m *relayed) release() {
+	if !m.awaited {
+		return
 	}
+	m.awaited = false
+	m.receipt.missing--
+	if m.receipt.missing == 0 {
+		close(m.receipt.done)
+	}
+}
+
+// isNeeded reports whether a message must be sent again after a failure.
+func (m *relayed) isNeeded() bool {
+	return m.votes && m.receipt.repeats && !m.receipt.deliveries[m.index].HasMajority()
 }
 
 func (r *receipt) isDecided() bool { return r.doubtful == 0 || r.open == 0 }
@@ -134,6 +149,7 @@ func (rt *Router) BeginRelay(envelopes []Envelope) (await func() []Delivery) {
 		rt.awaitDecision(r, deadline)
 		rt.relays.mu.Lock()
 		defer rt.relays.mu.Unlock()
+		r.repeats = false
 		return slices.Clone(r.deliveries)
 	}
 }
@@ -199,8 +215,9 @@ func (all *relays) countLoss(m *relayed) {
 
 // queueAwaited queues the messages of a publisher, and returns their receipt and their members.
 func (rt *Router) queueAwaited(envelopes []Envelope) (r *receipt, addrs []string) {
-	voters, needed := rt.View().otherVoters()
-	r = &receipt{done: make(chan struct{}), decided: make(chan struct{})}
+	v := rt.View()
+	voters, needed := v.otherVoters()
+	r = &receipt{done: make(chan struct{}), decided: make(chan struct{}), repeats: v.Level >= release.RecoveredMessages}
 	r.deliveries = slices.Repeat([]Delivery{{lacks: needed}}, len(envelopes[0].Commands))
 	if needed > 0 {
 		r.doubtful = len(r.deliveries)
@@ -310,27 +327,43 @@ func (all *relays) next(to *relay) (commands [][]byte) {
 	return commands
 }
 
-// finish removes the answered commands from the queue, and after a failure all others.
+// finish removes the answered commands from the queue, and after a failure all that no publisher needs.
 func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	remove := func(reply resp.Value) {
-		first, arrived := &to.queue[0], reply.Kind == resp.KindInt
-		if !arrived {
-			all.countLoss(first)
-		}
-		first.settle(reply.Int, arrived)
-		to.bytes -= first.size()
-		*first = relayed{}
-		to.queue = to.queue[1:]
-	}
 	for i := range replies {
-		remove(replies[i])
+		all.end(to, &to.queue[i], replies[i])
 	}
-	for failed && len(to.queue) > 0 {
-		remove(resp.Value{})
+	to.queue = to.queue[len(replies):]
+	if failed {
+		all.keepNeeded(to)
 	}
 	to.late = failed || !timely || to.late && to.bytes > relayWindow
+}
+
+// end settles a command with its reply, which is zero after a failure, and frees its memory.
+func (all *relays) end(to *relay, m *relayed, reply resp.Value) {
+	arrived := reply.Kind == resp.KindInt
+	if !arrived {
+		all.countLoss(m)
+	}
+	m.settle(reply.Int, arrived)
+	to.bytes -= m.size()
+	*m = relayed{}
+}
+
+func (all *relays) keepNeeded(to *relay) {
+	var needed []relayed
+	for i := range to.queue {
+		m := &to.queue[i]
+		if all.closed || !m.isNeeded() {
+			all.end(to, m, resp.Value{})
+			continue
+		}
+		m.release()
+		needed = append(needed, *m)
+	}
+	to.queue = needed
 }
 
 func (all *relays) close() {
