@@ -154,7 +154,11 @@ func (l *link) take(r *replica.Replica, words [][]byte) {
 	case !r.Serves():
 		l.sever()
 	case !l.ended:
-		l.subscribe(prefix, string(args[1]))
+		last := len(args) - 1
+		for _, topic := range args[1:last] {
+			l.subscribe(relay.Prefix{}, string(topic))
+		}
+		l.subscribe(prefix, string(args[last]))
 	}
 }
 
