@@ -36,6 +36,7 @@ type broker struct {
 type subscriptions struct {
 	topics  []string // a pattern ends with a star
 	follows bool
+	rest    resume.Rest
 	before  map[string]map[string]int // what the broker had seen when each topic began
 }
 
@@ -85,7 +86,7 @@ func (b *broker) followStore() {
 func (b *broker) tick() {
 	b.followers = slices.DeleteFunc(b.followers, func(l *link) bool { return l.ended })
 	b.ring.Tick(b.limit)
-	b.report()
+	b.report(func(s *subscriptions) bool { return s.channels() != nil && b.ring.Lasts(s.rest) })
 	if len(b.followers) == 0 {
 		return
 	}
@@ -142,13 +143,18 @@ func (b *broker) lose(id resume.ID) {
 func (b *broker) reportNews() {
 	news := b.ring.TakeNews()
 	if news {
-		b.report()
+		b.report(func(*subscriptions) bool { return false })
 	}
 }
 
-func (b *broker) report() {
+func (b *broker) report(skips func(*subscriptions) bool) {
 	for _, l := range b.followers {
 		b.ring.Want()
+		if skips(&l.subs) {
+			b.s.w.mark("proxy: subscriber rests")
+			continue
+		}
+		l.subs.rest = b.ring.Rest(b.s.dice.Uint64())
 		l.answer(b.ring.Position().AppendFrame(nil))
 	}
 	b.announce()
@@ -272,6 +278,14 @@ func parsePayload(payload string) (stream string, number int) {
 	return stream, must(strconv.Atoi(digits))
 }
 
+// channels returns the topics if each matches only itself, or else nil.
+func (s *subscriptions) channels() []string {
+	if slices.ContainsFunc(s.topics, func(topic string) bool { return strings.HasSuffix(topic, "*") }) {
+		return nil
+	}
+	return s.topics
+}
+
 // appendCopies appends a message for each topic that it matches, and its mark.
 func (s *subscriptions) appendCopies(dst []byte, m *resume.Message) []byte {
 	start := len(dst)
@@ -304,7 +318,7 @@ func (l *link) subscribe(prefix relay.Prefix, topic string) {
 	var out []byte
 	if prefix.Follows && !s.follows {
 		s.follows = true
-		from, missed := b.ring.Replay(must(resume.ParseCursor(prefix.Cursor)), nil)
+		from, missed := b.ring.Replay(must(resume.ParseCursor(prefix.Cursor)), s.channels())
 		out = from.AppendFrame(out)
 		begun := len(out)
 		for _, m := range missed {

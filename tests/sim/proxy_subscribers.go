@@ -18,7 +18,7 @@ import (
 
 var (
 	channels = []string{"news", "notes", "other"}
-	topics   = []string{"news", "n*", "notes"} // a message may match two
+	topics   = []string{"news", "notes", "n*"} // a message may match two
 )
 
 // listener is what a subscriber has heard.
@@ -100,10 +100,11 @@ func (s *sidecar) runSubscriber() {
 	a.successor = s.runSubscriber
 	a.lingers = true
 	a.subscriber = &listener{topics: map[string]*heardTopic{}}
+	wanted := 1 + s.dice.IntN(len(topics))
 	var next func()
 	next = func() {
 		heard := a.subscriber.topics
-		if len(heard) == len(topics) {
+		if len(heard) == wanted {
 			return
 		}
 		topic := topics[len(heard)]

@@ -88,11 +88,12 @@ func (c *Conn) passMessage(copies []byte) {
 	}
 }
 
-// ageTurns forgets the publishers that can repeat no message any more. An outage may delay a copy, so it does not count.
+// ageTurns forgets the publishers whose last message all members have had time to get. They drop a later copy themselves.
+// An outage may keep a message from them, so it does not count.
 func (c *Conn) ageTurns() {
 	if c.link.phase != serving || !c.members.Ready() {
 		c.turnsAgedAt = c.now
-	} else if c.now-c.turnsAgedAt > resume.RepeatTime {
+	} else if c.now-c.turnsAgedAt > resume.KeepTime {
 		c.turnsAgedAt = c.now
 		c.turns.Age()
 	}

@@ -48,8 +48,8 @@ func (h *history) exceeds(bytes, tick int64) bool {
 	return len(h.entries) > 0 && (h.bytes > bytes || h.entries[0].tick < tick)
 }
 
-func (h *history) dropOldest() ID {
-	id := h.entries[0].ID
+func (h *history) dropOldest() Message {
+	m := h.entries[0].Message
 	h.bytes -= h.entries[0].size()
 	h.entries[0] = entry{}
 	h.entries = h.entries[1:]
@@ -57,7 +57,7 @@ func (h *history) dropOldest() ID {
 	if len(h.entries) == 0 {
 		h.entries = nil
 	}
-	return id
+	return m
 }
 
 func (h *history) dropIndex() {

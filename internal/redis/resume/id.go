@@ -5,8 +5,8 @@
 // some fetches them from the ring of another one (recovery.go).
 //
 // The proxy keeps a [Cursor] for each subscriber, and the next member replays what lies behind it. On the link of such a subscriber,
-// the member follows each message with a mark, which has its ID. It also sends its [Position] before each confirmation, and once a
-// second while messages flow, because the cursor of a quiet channel would otherwise fall out of the ring.
+// the member follows each message with a mark, which has its ID. It also sends its [Position] before each confirmation, and now and
+// then while messages flow, because the cursor of a quiet channel would otherwise fall out of the ring (idle.go).
 //
 // Invariants:
 //

@@ -82,7 +82,7 @@ func TestMessagesStayForFiveSecondsWithinTheirMemory(t *testing.T) {
 
 	require.False(t, r.Keeps())
 	publish(r, plain(peer, 11), "a")
-	require.EqualValues(t, entryBytes, r.Bytes())
+	require.EqualValues(t, entryBytes+traceBytes, r.Bytes())
 	for range forgetTicks + 1 {
 		r.Tick(plenty)
 	}

@@ -22,6 +22,7 @@ const (
 type Ring struct {
 	sources []*source // the member's own, the log, and the other processes
 	history history
+	traces  traces
 	ticks   int64
 	// wantedUntil is the tick up to which the ring keeps messages. It outlasts the last subscriber, who may be on its way here.
 	wantedUntil int64
@@ -29,12 +30,14 @@ type Ring struct {
 	news        bool   // the position has a new source, or a new missed message
 }
 
-// source is the progress of one source, in which Missed <= dropped <= Latest.
+// source is the progress of one source, in which Missed <= untraced <= dropped <= Latest.
 type source struct {
 	Progress
-	dropped Seq   // the last message that the history lacks
-	heard   int64 // tick of its last sign of life
-	lag     lag
+	dropped  Seq   // the last message that the history lacks
+	untraced Seq   // the last one of those whose channel is unknown
+	aged     Seq   // dropped, when the traces last aged
+	heard    int64 // tick of its last sign of life
+	lag      lag
 
 	abandoned []Span // in ascending order; only of the member's own sources
 }
@@ -58,6 +61,7 @@ func (r *Ring) source(name Source) *source {
 	}
 	s := &source{Progress: Progress{Latest: ID{Source: name}}, heard: r.ticks}
 	r.sources = append(r.sources, s)
+	r.traces.calmFrom = r.ticks + startTicks
 	r.version++
 	r.news = true
 	return s
@@ -118,6 +122,7 @@ func (r *Ring) Lose(id ID) {
 	if s.Latest.Before(id.Seq) {
 		s.Progress = Progress{Latest: id, Missed: id.Seq}
 		s.dropped = id.Seq
+		s.untraced = id.Seq
 		r.version++
 		r.news = true
 	}
@@ -146,6 +151,7 @@ func (r *Ring) Add(m Message, limit int64) {
 	r.version++
 	if !r.Keeps() {
 		s.dropped = m.ID.Seq
+		s.untraced = m.ID.Seq
 		return
 	}
 	r.history.add(m, r.ticks)
@@ -155,9 +161,12 @@ func (r *Ring) Add(m Message, limit int64) {
 // trim drops the messages that are too old, or exceed a limit of bytes.
 func (r *Ring) trim(limit int64) {
 	for r.history.exceeds(limit, r.ticks-keepTicks) {
-		id := r.history.dropOldest()
-		if s := r.find(id.Source); s != nil {
-			s.dropped = later(s.dropped, id.Seq)
+		m := r.history.dropOldest()
+		if s := r.find(m.ID.Source); s != nil {
+			s.dropped = later(s.dropped, m.ID.Seq)
+		}
+		if !m.Copy {
+			r.trace(&m)
 		}
 	}
 }
@@ -174,10 +183,11 @@ func (r *Ring) Tick(limit int64) {
 	r.sources = slices.DeleteFunc(r.sources, func(s *source) bool { return r.ticks-s.heard > forgetTicks })
 	r.trim(limit)
 	r.history.dropIndex()
+	r.endEra()
 }
 
 // Bytes returns the memory of the kept messages.
-func (r *Ring) Bytes() int64 { return r.history.bytes }
+func (r *Ring) Bytes() int64 { return r.history.bytes + r.traces.bytes() }
 
 // TakeNews returns true once after the position has changed in a way that subscribers must learn before the next message.
 func (r *Ring) TakeNews() bool {
@@ -207,6 +217,7 @@ func (r *Ring) Position() (p Position) {
 // the ring has all its messages, as for a process that has started while the subscriber was away.
 func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*Message) {
 	from = r.Position()
+	dropped := r.droppedOn(channels)
 	var passed Cursor
 	for i, s := range r.shown() {
 		known := c.find(s.Latest.Source)
@@ -214,7 +225,7 @@ func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*M
 			continue
 		}
 		id := ID{s.Latest.Source, s.dropped}
-		from[i] = Progress{Latest: id, Missed: s.dropped}
+		from[i] = Progress{Latest: id, Missed: dropped[i].Seq}
 		if known >= 0 {
 			id.Seq = later(id.Seq, c[known].Seq)
 		}

@@ -132,7 +132,7 @@ func (all *Turns) remember(publisher uint64, last lastTurn) {
 	all.recent[publisher] = last
 }
 
-// Age forgets the publishers that have been silent since the call before. Calls must be at least [RepeatTime] apart.
+// Age forgets the publishers that have been silent since the call before.
 func (all *Turns) Age() {
 	all.older = all.recent
 	all.recent = nil

@@ -96,7 +96,7 @@ func (k *keeper) tick() {
 	if len(k.followers) > 0 {
 		k.want()
 	}
-	k.report()
+	k.report(k.rests)
 	if time.Since(k.agedAt) >= turnTime {
 		k.agedAt = time.Now()
 		k.turns.Age()
@@ -133,20 +133,28 @@ func (k *keeper) dropDirect() {
 	}
 }
 
-// report sends the position to the followers and to the other members. Only that reveals that their last messages were lost on the way.
-func (k *keeper) report() {
+// report sends the position to the followers, apart from some, and to the other members. Only that reveals that their last messages
+// were lost on the way.
+func (k *keeper) report(skips func(*Subscriber) bool) {
 	var position *push.Message
 	for s := range k.followers {
-		position = k.update(s, position)
+		if !skips(s) {
+			position = k.update(s, position)
+		}
 	}
 	k.greet()
+}
+
+// rests reports whether any member could still resume a follower from its last position. One of release 0.7 needs a recent one.
+func (k *keeper) rests(s *Subscriber) bool {
+	return k.recovers.Load() && s.Count(Patterns) == 0 && k.ring.Lasts(s.rest)
 }
 
 // reportNews is report, if that cannot wait for the next tick.
 func (k *keeper) reportNews() {
 	news := k.ring.TakeNews()
 	if news {
-		k.report()
+		k.report(func(*Subscriber) bool { return false })
 	}
 }
 
@@ -159,6 +167,7 @@ func (k *keeper) update(s *Subscriber, position *push.Message) *push.Message {
 		position = frame(k.ring.Position().AppendFrame(nil), 0)
 	}
 	s.version = k.ring.Version()
+	s.rest = k.ring.Rest(rand.Uint64())
 	s.Receiver.Push(position)
 	return position
 }

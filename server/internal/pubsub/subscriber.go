@@ -32,9 +32,10 @@ type Subscriber struct {
 	Asks   bool
 	Cursor resume.Cursor
 
-	follows  bool   // it gets them
-	unmarked bool   // it has got the present message, but not its mark
-	version  uint64 // of its last position
+	follows  bool        // it gets them
+	unmarked bool        // it has got the present message, but not its mark
+	version  uint64      // of its last position
+	rest     resume.Rest // since then
 
 	names  [kinds]map[string]struct{}
 	counts [kinds]atomic.Int64

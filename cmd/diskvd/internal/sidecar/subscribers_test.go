@@ -208,6 +208,7 @@ func TestAnIdleSubscriberGetsNoBytes(t *testing.T) {
 		passed := func() (bytes int) {
 			for range 5 {
 				r.Do(0, "INCR", "n")
+				r.Do(1, "PUBLISH", "other", "m")
 				time.Sleep(resume.TickInterval)
 			}
 			r.gates[0].set(func() { bytes = r.gates[0].passed[fromMember] })
@@ -215,6 +216,7 @@ func TestAnIdleSubscriberGetsNoBytes(t *testing.T) {
 		}
 		settled := passed()
 		require.Equal(r.t, settled, passed())
+		passed() // the first messages behind its cursor are gone
 		r.missing("PUBLISH c 1")
 		a.hears("1")
 		require.Zero(r.t, r.proxy.status().Gaps)
