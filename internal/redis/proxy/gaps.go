@@ -53,7 +53,7 @@ func (c *Conn) watchAbsence() (acted bool) {
 	case c.now-a.servedAt >= c.Patience && c.closesAtGap():
 		c.noteGap()
 		c.closeAtGap()
-	case a.begun && !a.gap && c.now-a.since > resume.KeepTime:
+	case a.begun && !a.gap && c.now-a.since > resume.KeepTime && c.link.phase < subscribing: // from then on the member holds them
 		c.noteGap()
 	default:
 		return false

@@ -200,6 +200,17 @@ func TestALongAbsenceClosesASubscriberWhenAMemberAnswersAgain(t *testing.T) {
 	require.True(t, c.Closed())
 }
 
+func TestTheTimeOfItsSubscriptionsIsNoAbsence(t *testing.T) {
+	s := newScript(t)
+	c := s.follower("c")
+	c.cut()
+	c.greetFollowing()
+	c.answer("(?s)DISKV.FOLLOW .+ subscribe c")
+	s.pass(2 * resume.KeepTime)
+	c.answer("", position(1, 1), push("subscribe", "c", "1"))
+	require.Zero(t, s.Status().Gaps)
+}
+
 func TestASubscriberWithoutAReadyMemberClosesWithItsPatience(t *testing.T) {
 	for _, state := range []string{"dead", "no"} {
 		s := newScript(t)

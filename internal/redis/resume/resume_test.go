@@ -90,6 +90,23 @@ func TestMessagesStayForFiveSecondsWithinTheirMemory(t *testing.T) {
 	require.Len(t, r.Position(), 2, "the peer has ended")
 }
 
+func TestHeldMessagesDoNotAge(t *testing.T) {
+	r, c := keeping()
+	publish(r, plain(peer, 8), "a")
+	for range 3 * keepTicks {
+		r.Hold()
+		r.Tick(plenty)
+	}
+	ids, gap := resumeAt(r, c, "a")
+	require.Len(t, ids, 1)
+	require.False(t, gap)
+	for range keepTicks {
+		r.Tick(plenty)
+	}
+	_, gap = resumeAt(r, c, "a")
+	require.True(t, gap)
+}
+
 func TestASkippedMessageIsAGapForThoseWhoLackIt(t *testing.T) {
 	r, behind := keeping()
 	ahead := Cursor{plain(peer, 8)}

@@ -26,6 +26,8 @@ type Ring struct {
 	ticks   int64
 	// wantedUntil is the tick up to which the ring keeps messages. It outlasts the last subscriber, who may be on its way here.
 	wantedUntil int64
+	heldUntil   int64  // tick; see [Ring.Hold]
+	held        int64  // ticks for which messages have not aged
 	version     uint64 // of the position
 	news        bool   // the position has a new source, or a new missed message
 }
@@ -85,6 +87,12 @@ func (r *Ring) find(name Source) *source {
 
 // Want makes the ring keep messages for the next [KeepTime].
 func (r *Ring) Want() { r.wantedUntil = r.ticks + keepTicks + 1 }
+
+// Hold keeps the messages from aging for the next seconds. A subscriber of many channels may need long until it can ask for its replay.
+func (r *Ring) Hold() { r.heldUntil = r.ticks + keepTicks }
+
+// oldestTick returns the tick of the oldest message that a subscriber may still need.
+func (r *Ring) oldestTick() int64 { return r.ticks - keepTicks - r.held }
 
 // Keeps reports whether the ring is wanted.
 func (r *Ring) Keeps() bool { return r.ticks < r.wantedUntil }
@@ -160,7 +168,7 @@ func (r *Ring) Add(m Message, limit int64) {
 
 // trim drops the messages that are too old, or exceed a limit of bytes.
 func (r *Ring) trim(limit int64) {
-	for r.history.exceeds(limit, r.ticks-keepTicks) {
+	for r.history.exceeds(limit, r.oldestTick()) {
 		m := r.history.dropOldest()
 		if s := r.find(m.ID.Source); s != nil {
 			s.dropped = later(s.dropped, m.ID.Seq)
@@ -174,6 +182,10 @@ func (r *Ring) trim(limit int64) {
 // Tick lets a [TickInterval] pass.
 func (r *Ring) Tick(limit int64) {
 	r.ticks++
+	r.held++
+	if r.ticks > r.heldUntil {
+		r.held = 0
+	}
 	for _, s := range r.sources {
 		isOwn := s.Latest.Source.WithinGroup() == r.Own().Source.WithinGroup()
 		if isOwn || !s.Latest.Source.isProcess() { // a log never ends
@@ -241,4 +253,4 @@ func (r *Ring) Replay(c Cursor, channels []string) (from Position, messages []*M
 }
 
 // hasEnded reports whether a process has been silent for longer than a subscriber may be away.
-func (r *Ring) hasEnded(name Source) bool { return r.ticks-r.find(name).heard > keepTicks+1 }
+func (r *Ring) hasEnded(name Source) bool { return r.find(name).heard < r.oldestTick()-1 }

@@ -46,14 +46,7 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 		c.conn.Quit() // after an error, ioredis would end its process instead of connecting again
 		return
 	}
-	if c.session.Subs.Resumable() {
-		c.member.keeping.begin(c.member)
-	}
-	if c.session.Relay {
-		c.member.Recovery.CatchUp()
-	} else if !c.session.Sentinel {
-		c.member.awaitFirstLeader()
-	}
+	prepareSubscription(c)
 	c.member.subscriptionOrder.await(c)
 	refusal := c.session.Broker.Subscribe(&c.session.Subs, kind, names, func(m *push.Message) {
 		holdConfirmations(c)
@@ -61,6 +54,22 @@ func subscribeTo(c *Client, kind pubsub.Kind, names [][]byte) {
 	})
 	if refusal != "" {
 		c.fail(refusal)
+	}
+}
+
+// prepareSubscription makes sure that this member can tell which messages the subscriber misses.
+func prepareSubscription(c *Client) {
+	m := c.member
+	switch {
+	case c.session.Sentinel:
+	case !c.session.Relay:
+		m.awaitFirstLeader()
+	case c.session.Subs.Resumable():
+		m.keeping.begin(m)
+		m.Recovery.CatchUp()
+	default: // a proxy names its cursor only with the last of its subscriptions
+		m.Broker.Hold()
+		m.Recovery.CatchUp()
 	}
 }
 

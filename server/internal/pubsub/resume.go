@@ -31,6 +31,14 @@ func (b *Broker) Keep() resume.ID {
 	return b.keeper.ring.Own()
 }
 
+// Hold keeps the messages for a subscriber of a proxy that has yet to repeat further subscriptions.
+func (b *Broker) Hold() {
+	b.lock()
+	defer b.mu.Unlock()
+	b.keeper.want()
+	b.keeper.ring.Hold()
+}
+
 // MustAsk reports whether the group can resume subscribers, but the other members may keep no messages for this one. [Recovery] asks
 // them from its level on. It never blocks.
 func (b *Broker) MustAsk() bool {

@@ -141,10 +141,27 @@ func (b *Broker) Unsubscribe(s *Subscriber, kind Kind, names [][]byte, confirm f
 	}
 }
 
-// UnsubscribeAll ends all subscriptions of a client without confirmations.
+// UnsubscribeAll ends all subscriptions of a client without confirmations. It lets messages pass in between, because all publishers
+// of the group would wait for a client with very many.
 func (b *Broker) UnsubscribeAll(s *Subscriber) {
-	if s.Subscribed() {
-		b.EachTopic(s, func(kind Kind, name string) { b.remove(s, kind, name) })
+	for s.Subscribed() {
+		b.unsubscribeSome(s)
+	}
+}
+
+func (b *Broker) unsubscribeSome(s *Subscriber) {
+	const most = 1024
+	b.lock()
+	defer b.mu.Unlock()
+	removed := 0
+	for kind := range kinds {
+		for name := range s.names[kind] {
+			b.remove(s, kind, name)
+			removed++
+			if removed == most {
+				return
+			}
+		}
 	}
 }
 
