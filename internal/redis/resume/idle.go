@@ -51,11 +51,14 @@ func (r *Ring) endEra() {
 	t := &r.traces
 	t.era++
 	t.added = 0
-	if t.era%keptEras != 0 {
-		return
+	if t.era%keptEras == 0 || !r.Keeps() {
+		r.ageTraces()
 	}
-	t.older = t.recent
-	t.recent = nil
+}
+
+func (r *Ring) ageTraces() {
+	r.traces.older = r.traces.recent
+	r.traces.recent = nil
 	for _, s := range r.sources {
 		s.untraced = later(s.untraced, s.aged)
 		s.aged = s.dropped

@@ -23,6 +23,7 @@ func TestADroppedMessageIsAGapOnlyOnItsChannel(t *testing.T) {
 	require.True(t, gap, "a pattern may match it")
 
 	for range 2 * keptEras {
+		r.Want()
 		r.Tick(0)
 	}
 	_, gap = resumeAt(r, c, "c")

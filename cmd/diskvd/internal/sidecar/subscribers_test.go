@@ -192,10 +192,12 @@ func TestARestartOfAllMembersIsAGap(t *testing.T) {
 
 func TestMessagesBeyondTheirMemoryAreAGap(t *testing.T) {
 	scenario(t, 3, func(r *rig, _ *app) {
-		a := r.connect()
-		a.do("SUBSCRIBE c")
+		a, ofChannel := r.connect(), r.connect()
+		a.do("PSUBSCRIBE c")
+		ofChannel.do("SUBSCRIBE c") // the members know that they have dropped none of its messages
 		r.missing(strings.Repeat("PUBLISH other "+strings.Repeat("x", 500_000)+";", 5) + "PUBLISH c 1")
 		a.hears("1")
+		ofChannel.hears("1")
 		require.EqualValues(r.t, 1, r.proxy.status().Gaps)
 	}, func(o *server.Options) { o.MaxMemoryBytes = 128 << 20 })
 }
