@@ -32,7 +32,8 @@ func (a *app) cluster() *cobra.Command {
 		Use: "create SHARDMASTER...", Short: "Turn a plain group into the first group of a sharded cluster", Args: cli.Arguments(1, shard.MaxServers), RunE: cr.run,
 		Long: `Turn the running group at --addr into the first group of a sharded cluster. This cannot be undone.
 List all members of new shardmasters, separated by spaces or commas. No member restarts, and no
-connection closes. diskvctl shard join then adds further groups.
+connection closes. A proxy cannot serve a cluster, so none may be connected. diskvctl shard join
+then adds further groups.
 
 The command first reports what a sharded cluster would refuse. It is safe to repeat. At a group
 that it has converted before, it stores new addresses of the same shardmasters.`,
@@ -81,7 +82,7 @@ func (cr *creation) refusal(p *creationPlan) error {
 	case len(p.Obstacles) > 0:
 		return fmt.Errorf("nothing was changed: remove %s first", cli.Count(len(p.Obstacles), "obstacle"))
 	case len(p.Refused) > 0 && !cr.force:
-		return errors.New("nothing was changed, because a sharded cluster would refuse recent commands: give their keys a common {tag}, and use only database 0; " +
+		return errors.New("nothing was changed, because a sharded cluster would refuse recent commands: give their keys a common {tag}, and use only database 0 and no DISKV.SLOT; " +
 			"CONFIG RESETSTAT at each member then clears the list (--force overrides)")
 	case len(p.silent) > 0 && !cr.force:
 		return fmt.Errorf("nothing was changed, because the reads at %s are unknown: repeat the command when all members answer (--force overrides)", strings.Join(p.silent, ", "))

@@ -36,3 +36,6 @@ const LeavingAddresses = Sixth
 // AgingOnTheWay adds the source's log time to the reply of DISKV.PULL. Keys did not age between their freeze and their arrival,
 // so a move that stood still put off their deadlines.
 const AgingOnTheWay = Sixth
+
+// NoSlotsInClusters refuses DISKV.SLOT in a sharded cluster, where a key that moves gets its slot from another log.
+const NoSlotsInClusters = Eighth

@@ -15,6 +15,7 @@ import (
 const (
 	OtherDatabase   = "database other than 0"
 	UntaggedPattern = "pattern without the tag of the sorted key"
+	SlotOfOneLog    = "log slot, which can fall when the key moves"
 )
 
 // Env is the world of a command beyond its keys. The store has one for its own goroutine,

@@ -4,8 +4,10 @@ import (
 	"strconv"
 	"time"
 
+	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
+	"diskv/server/internal/cluster"
 	"diskv/shard"
 )
 
@@ -46,6 +48,7 @@ func checkCluster(c *Client, shardmasters []string) {
 		c.stopped()
 		return
 	}
+	report.Obstacles = append(report.Obstacles, c.member.proxyObstacles()...)
 	out := resp.AppendStrings(resp.AppendArray(resp.AppendArray(nil, 4), len(report.Obstacles)), report.Obstacles...)
 	out = resp.AppendArray(out, len(report.Misfits))
 	for _, m := range report.Misfits {
@@ -58,7 +61,29 @@ func checkCluster(c *Client, shardmasters []string) {
 	c.reply(resp.AppendInt(out, report.Covered.Milliseconds()))
 }
 
+// proxyObstacles names the machines whose proxies are connected to this member of a plain group. A conversion would end them.
+func (m *Member) proxyObstacles() (obstacles []string) {
+	if !m.Router.View().Plain() {
+		return nil
+	}
+	hosts := make(map[string]bool)
+	for _, c := range m.clients.all() {
+		if c.session.Shown().Proxy && !c.session.FromMember() && !c.conn.Closed() {
+			host, _ := cluster.HostPort(c.session.Info().Addr)
+			hosts[host] = true
+		}
+	}
+	for _, host := range anysort.Keys(hosts) {
+		obstacles = append(obstacles, "a proxy at "+host+" is connected, and cannot serve a sharded cluster: connect its applications to the members, and stop it")
+	}
+	return obstacles
+}
+
 func createCluster(c *Client, shardmasters []string) {
+	if obstacles := c.member.proxyObstacles(); len(obstacles) > 0 {
+		c.fail("ERR " + obstacles[0])
+		return
+	}
 	if refusal := c.member.Router.Convert(shardmasters); refusal != "" {
 		c.fail(refusal)
 		return

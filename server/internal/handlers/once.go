@@ -43,6 +43,7 @@ func beginRelay(c *Client, args [][]byte) {
 	}
 	c.session.Relay = true
 	c.session.Native = false
+	c.session.ShowAsProxy()
 	c.reply(c.member.appendIdentity(nil))
 }
 

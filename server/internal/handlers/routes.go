@@ -29,6 +29,9 @@ func routes(c *Client, _ [][]byte) {
 // recognise another store before it sends a password. It reveals no address. Only a client that
 // knows the groups asks this, so it also selects the keys of one group for the connection.
 func identity(c *Client, _ [][]byte) {
+	if c.session.GroupScope && !c.session.State.Proxy { // only the probe of a proxy repeats the question
+		c.session.ShowAsProxy()
+	}
 	c.session.GroupScope = true
 	c.reply(c.member.appendIdentity(nil))
 }

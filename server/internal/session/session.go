@@ -54,7 +54,7 @@ type Session struct {
 
 	Forwarded  bool // another member forwards the commands of its clients
 	Relay      bool // a proxy passes on the commands of one client; see package relay
-	GroupScope bool // the client asks every group itself, whatever keyspace-scope is
+	GroupScope bool // the client asks every group itself, also in a cluster that forwards
 	Native     bool // the client has sent one of diskv's own commands
 	AskedRole  bool // the client has learned this member's role from INFO or ROLE
 	InExec     bool // EXEC is assembling its reply
@@ -165,4 +165,10 @@ func (s *Session) Greets(cmd *command.Command) bool {
 // An unconfirmed login reaches only this member.
 func (s *Session) MayAskGroup() bool {
 	return !s.Forwarded && !s.Sentinel && s.realm.Options.Joinable() && !s.realm.Options.Shardmaster() && s.settle() == nil
+}
+
+// ShowAsProxy tells other goroutines that the connection is that of a proxy.
+func (s *Session) ShowAsProxy() {
+	s.State.Proxy = true
+	s.Show()
 }

@@ -23,6 +23,7 @@ type State struct {
 	ReadOnly            bool // READONLY: a follower may answer reads from its applied state
 	Member              bool // has sent a command of members; this grants no rights
 	Link                bool // the other end is a member, which takes all bytes for replies
+	Proxy               bool // the other end is a proxy, with a relay or a probe
 	Blocked             bool
 	Monitor             bool
 	Replica             bool // gets a full copy or the replication stream
