@@ -35,8 +35,8 @@ type Scope uint8
 // The scopes.
 const (
 	ToCluster Scope = iota // PUBLISH: channels and patterns in all groups
-	ToGroup                // a notification: channels and patterns in this group, or by keyspace-scope in all
-	ToShard                // SPUBLISH: shard channels in this group
+	ToGroup                // a notification: channels and patterns in this group, or in all of a cluster that forwards
+	ToShard                // SPUBLISH: shard channels in this group, or in all of a cluster that forwards
 )
 
 // Audience is a set of kinds of subscribers that a group may have.

@@ -341,7 +341,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case !c.Has(release.ValkeyScripting) && command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case spec.Flags&command.AllKeys != 0 && s.ClusterScope() && !s.shards.Alone():
-		refusal = errAllKeysInScript
+		refusal = errAllKeysInScript(s.level)
 	case spec.Flags&command.AllKeys != 0 && a.write && s.shards.Moves() && c.Has(release.NoFlushDuringMoves):
 		refusal = errFlushInScript
 	case spec.Flags&command.AllKeys != 0 && !s.Sharded():

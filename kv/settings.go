@@ -74,7 +74,7 @@ var GroupSettings = []*GroupSetting{
 	groupSetting("hash-max-listpack-entries", anyCount, func(g *command.Settings) *int64 { return &g.HashEntries }, release.First),
 	groupSetting("hash-max-listpack-value", anySize, func(g *command.Settings) *int64 { return &g.HashValue }, release.First),
 	groupSetting("hll-sparse-max-bytes", anySize, func(g *command.Settings) *int64 { return &g.HllSparseBytes }, release.First),
-	groupSetting("keyspace-scope", ChoiceSyntax("group", "cluster"), func(g *command.Settings) *int64 { return &g.KeyspaceScope }, release.KeyspaceScope),
+	groupSetting(scopeSetting, ChoiceSyntax("group", "cluster"), func(g *command.Settings) *int64 { return &g.KeyspaceScope }, release.KeyspaceScope),
 	groupSetting("lfu-decay-time", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First),
 	groupSetting("lfu-log-factor", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First),
 	groupSetting("list-max-listpack-size", IntegerSyntax(math.MinInt32, math.MaxInt32), func(g *command.Settings) *int64 { return &g.ListSize }, release.Second),

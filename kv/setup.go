@@ -99,7 +99,7 @@ func (g *groupSetup) encode() []byte {
 }
 
 // afterCopy returns the users and settings after a copy. The group's own users stay (see
-// [acl.Users.Inherit]), and so do the settings that it has changed, and all that its ledger has.
+// [acl.Users.Inherit]), and so do the settings that it has changed, and all that its ledger has. Its flag --forward does not.
 func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users, command.Settings, error) {
 	in := wire.NewReader(encoded)
 	users, theirs := acl.Decode(in), initialSettings()
@@ -120,7 +120,8 @@ func (g *groupSetup) afterCopy(encoded []byte, level release.Level) (*acl.Users,
 	for _, each := range GroupSettings {
 		_, entered := g.ledger.Find(setup.Setting, each.Name)
 		field := each.field(&settings)
-		if each.isUnchosen(*field) && field != &settings.StandaloneReplies && !entered {
+		yields := each.isUnchosen(*field) || each.Name == scopeSetting && level >= release.ClusterForward
+		if yields && field != &settings.StandaloneReplies && !entered {
 			*field = *each.field(&theirs)
 		}
 	}

@@ -79,6 +79,7 @@ func (s *Store) applyMigration(encoded []byte) (refusal string) {
 		s.shareEdits(s.setup.foundingEdits())
 	}
 	s.sharePrograms() // at the first config
+	s.shareForward()
 	return refusal
 }
 
@@ -87,7 +88,7 @@ func (s *Store) convert(c *sharding.Command) (refusal string) {
 	converted, refusal := s.shards.Convert(c, s.Obstacles())
 	if converted {
 		s.stats.clusterCheck = clusterCheck{}
-		if s.has(release.KeyspaceScope) {
+		if s.has(release.KeyspaceScope) && !s.has(release.ClusterForward) {
 			s.setup.settings.KeyspaceScope = scopeCluster // its clients know of no groups
 		}
 		s.observers.waiters.reviewAll() // some are refused now
@@ -132,20 +133,7 @@ func (s *Store) Obstacles() (obstacles []string) {
 	return obstacles
 }
 
-// A store executes a command on all keys, such as KEYS, for its own shards. With keyspace-scope cluster a
-// member combines the replies of all groups. A script cannot, so the store refuses it such a command.
-
-// scopeCluster is that value of [command.Settings.KeyspaceScope].
-const scopeCluster = 1
-
-const errAllKeysInScript = "ERR a script sees only the keys of one group, and keyspace-scope is cluster: send this command outside the script"
-
 const errFlushInScript = "ERR shards of this group are moving, and their keys would survive a flush: repeat it when diskvctl status shows no move"
-
-// ClusterScope reports whether commands on all keys and keyspace events cover all groups of a cluster.
-func (s *Store) ClusterScope() bool {
-	return s.Sharded() && s.setup.settings.KeyspaceScope == scopeCluster
-}
 
 // OnAllKeys reports whether the command, or a part of the transaction, covers all keys of a group.
 func (p *Prepared) OnAllKeys() bool {

@@ -174,6 +174,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 	s.caches.reads.forget()
 	s.programs = s.programs.Reloaded(&s.scripting.engine, l)
 	s.sharePrograms()
+	s.shareForward()
 }
 
 // has reports whether the present slot has the behaviour of a level.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
@@ -160,7 +161,8 @@ func TestBlockingSurvivesFailovers(t *testing.T) {
 func TestBlockingFollowsItsShard(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		c := startCluster(t, 2, func(o *server.Options) { o.Forward, o.Replica.RequestTimeout = o.Group == 1, patience })
+		// Only below this level can one group forward while another one redirects.
+		c := startCluster(t, 2, inproc.Supporting(release.ClusterForward-1), func(o *server.Options) { o.Forward, o.Replica.RequestTimeout = o.Group == 1, patience })
 		move := func(to int) {
 			c.change(fmt.Sprintf("MOVE %d %d", shard.Of([]byte("k")), to))
 			c.settle()

@@ -98,7 +98,6 @@ func TestAScriptWithARandomChannelCountsAllGroups(t *testing.T) {
 			words = append(words, fmt.Sprint("room", n+1))
 		}
 		for _, g := range c.groups {
-			require.Equal(t, "OK", g.dial(0).do("CONFIG SET keyspace-scope cluster"))
 			g.subscriber(0, "PSUBSCRIBE heard:*")
 			subscriber := g.dial(0)
 			subscriber.args(words...)

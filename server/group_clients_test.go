@@ -224,7 +224,7 @@ func TestLeaderOfAShardedGroupMonitorsAndPausesItsFollowers(t *testing.T) {
 		g, key := c.groups[0], ""
 		leader, follower, stranger := g.dial(g.leader()), g.dial(g.follower()), c.groups[1].dial(0)
 		for n := 0; key == ""; n++ {
-			if leader.do(fmt.Sprint("SET k", n, " v")); leader.do("DBSIZE") == "1" {
+			if leader.do(fmt.Sprint("SET k", n, " v")); strings.Contains(leader.text("INFO keyspace"), "keys=1,") {
 				key = fmt.Sprint("{k", n, "}")
 			}
 		}

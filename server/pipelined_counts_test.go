@@ -112,7 +112,6 @@ func TestPipelinedScriptsCountTheSubscribersOfAllGroups(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
 		for _, g := range c.groups {
-			require.Equal(t, "OK", g.dial(0).do("CONFIG SET keyspace-scope cluster"))
 			g.subscriber(0, "SUBSCRIBE room3")
 		}
 		for _, g := range c.groups {
@@ -133,9 +132,6 @@ func TestAScriptThatCountsOtherGroupsUsuallyRunsOnce(t *testing.T) {
 		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
 		c.change("MOVE " + c.groups[0].dial(0).do("CLUSTER KEYSLOT a") + " 1")
 		c.settle()
-		for _, g := range c.groups {
-			require.Equal(t, "OK", g.dial(0).do("CONFIG SET keyspace-scope cluster"))
-		}
 		conn, subscriber := c.groups[0].dial(0), c.groups[1].dial(0)
 		before := conn.infoNumber("slot_commit")
 		for i := range calls {
@@ -183,7 +179,6 @@ func TestASubscriptionWaitsForTheScriptsThatLackIt(t *testing.T) {
 		c.change("MOVE 0-16383 1")
 		c.settle()
 		g, other := c.groups[0], c.groups[1]
-		require.Equal(t, "OK", g.dialLeader().do("CONFIG SET keyspace-scope cluster"))
 		leader, caller := g.leader(), g.follower()
 		publisher := g.dial(caller)
 		publish := "EVAL return(redis.call('publish',ARGV[1],'m')) 1 k room"
@@ -212,7 +207,6 @@ func TestAScriptCountsTheSubscribersOfASilentMemberOfAnotherGroup(t *testing.T) 
 		c.change("MOVE 0-16383 1")
 		c.settle()
 		publisher, other := c.groups[0].dialLeader(), c.groups[1]
-		require.Equal(t, "OK", publisher.do("CONFIG SET keyspace-scope cluster"))
 		silent := other.follower()
 		other.subscriber(silent, "SUBSCRIBE room")
 		other.subscriber(silent, "PSUBSCRIBE r*")

@@ -232,9 +232,8 @@ func TestPlainClientsOfAClusterCountAllSubscribers(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := clusterOf(t, steadyGroup, 2, 1, []func(*server.Options){forwarding})
 		conns := []*conn{c.groups[0].dial(0), c.groups[1].dial(0)}
-		for i, conn := range conns {
-			require.Equal(t, "OK", conn.do("CONFIG SET keyspace-scope cluster"))
-			c.groups[i].subscriber(0, "SUBSCRIBE news")
+		for _, g := range c.groups {
+			g.subscriber(0, "SUBSCRIBE news")
 		}
 		for range 3 {
 			c.groups[1].subscriber(0, "PSUBSCRIBE n*")
@@ -321,8 +320,7 @@ func TestASilentGroupRarelyDelaysScriptsThatPublish(t *testing.T) {
 		c := clusterOf(t, startGroup, 2, 1, nil)
 		first, second := c.groups[0], c.groups[1]
 		publisher := first.dial(0)
-		require.Equal(t, "OK", publisher.do("CONFIG SET keyspace-scope cluster"))
-		publisher.await("cluster", "CONFIG GET keyspace-scope")
+		require.Equal(t, "OK", publisher.do("DISKV.OPTION forward yes"))
 		second.stop(0)
 		defer rawListener(t, strings.TrimPrefix(second.opts[0].Listen, "unix:")).Close()
 		delay, delayed := first.opts[0].Replica.RequestTimeout/10, 0 // the wait for a silent member

@@ -2,6 +2,8 @@ package server_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -43,7 +45,7 @@ func TestAPlainClientSeesAllKeysOfAConvertedCluster(t *testing.T) {
 		}
 		replies := one.pipeline("MULTI", "FLUSHALL", "EXEC", script, "DISKV.ONCE k "+one.text("DISKV.SESSION")+" 1 FLUSHALL")
 		for _, i := range []int{1, 3, 4} {
-			require.Contains(t, replies[i], "keyspace-scope is cluster")
+			require.Contains(t, replies[i], "this cluster forwards")
 		}
 		require.Contains(t, replies[2], "-EXECABORT")
 		lister := first.dial(0)
@@ -70,19 +72,112 @@ func TestAPlainClientSeesAllKeysOfAConvertedCluster(t *testing.T) {
 			require.Equal(t, fmt.Sprintf(`["message" "__keyevent@0__:set" %q]`, key), subscriber.receive())
 		}
 
-		require.Equal(t, "OK", one.do("CONFIG SET keyspace-scope group"))
+		require.Equal(t, "OK", one.do("DISKV.OPTION forward no"))
 		here, _ := strconv.Atoi(one.do("DBSIZE"))
 		require.Equal(t, strconv.Itoa(keys+2-here), second.dialLeader().do("DBSIZE"))
-		require.Equal(t, []string{"OK", "OK", "0"}, one.pipeline("CONFIG SET keyspace-scope cluster", "FLUSHALL", "DBSIZE"))
+		require.Equal(t, []string{"OK", "OK", "0"}, one.pipeline("DISKV.OPTION forward yes", "FLUSHALL", "DBSIZE"))
 		require.Equal(t, []string{"nil", "nil"}, one.pipeline("GET "+c.keyOf(1), "GET "+c.keyOf(2)))
 	})
 }
 
-func TestOtherClustersKeepTheScopeOfAGroup(t *testing.T) {
+// countMasters counts the masters in the slot map that a library gets.
+func countMasters(c *conn) int { return strings.Count(c.text("CLUSTER NODES"), "master") }
+
+func TestTheFirstGroupChoosesTheFaceOfItsCluster(t *testing.T) {
+	t.Parallel()
+	for forwards, want := range map[bool]struct {
+		shown, keys, refused string
+		masters              int
+	}{
+		true:  {`["forward" "yes" "keyspace-scope" "cluster"]`, "2", "group", 1},
+		false: {`["forward" "no" "keyspace-scope" "group"]`, "1", "cluster", 2},
+	} {
+		t.Run(fmt.Sprint("forward=", forwards), func(t *testing.T) {
+			t.Parallel()
+			bubble.Test(t, func(t *testing.T) {
+				c := startCluster(t, 2, func(o *server.Options) { o.Forward = forwards == (o.Group == 1) })
+				for i, g := range c.groups {
+					require.Equal(t, "OK", g.dial(0).do("SET "+c.keyOf(i+1)+" v"))
+				}
+				for _, g := range c.groups {
+					conn := g.dial(0)
+					require.Equal(t, want.shown, conn.do("CONFIG GET forward keyspace-scope"))
+					require.Equal(t, want.keys, conn.do("DBSIZE"))
+					require.Equal(t, want.masters, countMasters(conn))
+					require.Contains(t, conn.do("CONFIG SET keyspace-scope "+want.refused), "diskvctl option set forward")
+					require.Equal(t, "OK", conn.do("CONFIG SET keyspace-scope "+map[bool]string{true: "cluster", false: "group"}[forwards]))
+					require.Equal(t, want.shown, conn.do("CONFIG GET forward keyspace-scope"))
+
+					conn.do("DISKV.ROUTES IDENTITY")
+					require.Equal(t, "1", conn.do("DBSIZE"), "our own tools ask each group")
+					require.Equal(t, 2, countMasters(conn))
+				}
+				require.Equal(t, want.masters+1, countMasters(c.masters.dial(0)), "a shardmaster also names itself")
+			})
+		})
+	}
+}
+
+func TestAConversionKeepsForwardingOff(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		first := securedGroup(t, 1)
+		require.Equal(t, "OK", first.dial(0).do("DISKV.OPTION forward no"))
+		second := first.convert().grow(1)
+		for _, g := range []*group{first, second} {
+			require.Equal(t, `["forward" "no" "keyspace-scope" "group"]`, g.dial(0).do("CONFIG GET forward keyspace-scope"))
+		}
+	})
+}
+
+func TestAConfigFileCannotChangeTheScope(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startCluster(t, 1, forwarding).groups[0]
+		for _, line := range []string{"keyspace-scope group", "keyspace-scope cluster", "timeout 0"} {
+			g.stop(0)
+			g.opts[0].ConfigFile = filepath.Join(t.TempDir(), "diskv.conf")
+			require.NoError(t, os.WriteFile(g.opts[0].ConfigFile, []byte(line+"\n"), 0o600))
+			g.Run(0)
+			g.AwaitReady()
+			require.Equal(t, []string{"OK", `["forward" "yes"]`}, g.dial(0).pipeline("SET k v", "CONFIG GET forward"), line)
+		}
+	})
+}
+
+func TestAJoinEndsWhatWouldMissTheOtherGroups(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		first := securedGroup(t, 1)
+		c := first.convert()
+		cache, listener := first.dial(0), first.dial(0)
+		require.Equal(t, "OK", cache.do("CLIENT TRACKING ON BCAST REDIRECT "+listener.do("CLIENT ID")), "one group has all keys")
+		c.grow(1)
+		for _, ended := range []*conn{cache, listener} {
+			_, err := ended.Do("PING")
+			require.Error(t, err)
+		}
+		for _, command := range []string{"CLIENT TRACKING ON BCAST", "SYNC", "PSYNC ? -1"} {
+			require.Contains(t, first.dial(0).do(command), "forwards to other groups")
+		}
+		require.Equal(t, "OK", first.dial(0).do("DISKV.OPTION forward no"))
+		require.Equal(t, "OK", first.dial(0).do("CLIENT TRACKING ON BCAST"))
+	})
+}
+
+func TestAClusterThatForwardsHasEachShardChannelInAllGroups(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		c := startCluster(t, 2, forwarding)
-		one := c.groups[0].dial(0)
-		require.Equal(t, []string{"OK", "0", `["keyspace-scope" "group"]`}, one.pipeline("SET "+c.keyOf(2)+" v", "DBSIZE", "CONFIG GET keyspace-scope"))
+		channel, subscriber := c.keyOf(2), c.groups[0].dial(0)
+		require.Equal(t, fmt.Sprintf(`["ssubscribe" %q 1]`, channel), subscriber.do("SSUBSCRIBE "+channel))
+		for _, g := range c.groups {
+			require.Equal(t, "1", g.dial(0).do("SPUBLISH "+channel+" plain"))
+			g.dial(0).do("EVAL return(redis.call('SPUBLISH',KEYS[1],'logged')) 1 " + channel)
+			for _, payload := range []string{"plain", "logged"} {
+				require.NoError(t, subscriber.SendRaw("", 1))
+				require.Equal(t, fmt.Sprintf(`["smessage" %q %q]`, channel, payload), subscriber.receive())
+			}
+		}
 	})
 }

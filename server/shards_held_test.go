@@ -31,6 +31,7 @@ func holdShard(t *testing.T, options ...func(*server.Options)) (c *cluster, key 
 func mapsTo(t *testing.T, asked *group, key string, holder *group) func() bool {
 	t.Helper()
 	m, id, want := asked.dial(0), int64(shard.Of([]byte(key))), holder.dial(0).text("CLUSTER MYID")
+	m.do("DISKV.ROUTES IDENTITY") // so that a cluster that forwards shows all groups
 	return func() bool {
 		slots, err := m.Do("CLUSTER", "SLOTS")
 		require.NoError(t, err)
@@ -105,7 +106,7 @@ func TestOnlyAFlushIsRefusedWhileAShardStaysAtItsSource(t *testing.T) {
 		for _, master := range []*conn{one, two} {
 			require.Regexp(t, "^-ERR shards of this group are moving", master.do("EVAL return(redis.call('flushall')) 0"))
 		}
-		require.Equal(t, "OK", two.do("CONFIG SET keyspace-scope cluster"))
+		require.Equal(t, "OK", two.do("DISKV.OPTION forward yes"))
 		require.Equal(t, "OK", two.do("FLUSHALL"))
 		c.settle()
 		require.Equal(t, "0", two.do("EXISTS "+key))

@@ -68,7 +68,6 @@ func TestCommandsOnAllKeysWaitOnceForAStalledMove(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c, moving, _ := stalledMove(t, true)
 		client := c.groups[1].dial(0)
-		require.Equal(t, "OK", client.do("CONFIG SET keyspace-scope cluster"))
 
 		began := time.Now()
 		for _, reply := range client.pipeline("GET "+moving, "DBSIZE", "KEYS *") {

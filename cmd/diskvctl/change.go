@@ -169,7 +169,6 @@ func (ch *change) warn(ctx context.Context, out *changeJSON, before, after *shar
 	ctx, cancel := context.WithTimeout(ctx, ch.timeout+2*probeTimeout) // members that hang must not use up the time for the sizes
 	defer cancel()
 	groups := ch.probeHolders(ctx, before, after)
-	ch.warnOfClusterClients(groups...)
 	if ch.words[0] == "FORFEIT" { // its shards begin empty
 		return nil
 	}

@@ -376,64 +376,6 @@ func replaceByHungMember(t *testing.T, group *inproc.Group, i int) {
 	t.Cleanup(func() { _ = hung.Close() })
 }
 
-func TestToolsWarnOfClusterClientsAtAGroupThatForwards(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one := inproc.StartSharded(t, masters, 1, 1, func(o *server.Options) { o.Forward = true })
-		two := inproc.StartSharded(t, masters, 2, 1)
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		warnings := func() int {
-			return strings.Count(do("status").stdout+do("shard", "join", "2", two.Addrs[0], "--dry-run").stderr, "option set forward no")
-		}
-		succeeds(t, ctl(t, "compare", one.Addrs[0], one.Addrs[0]))
-		require.Zero(t, warnings())
-		dialPlain(t, one.Addrs[0]).send("CLUSTER SLOTS")
-		require.GreaterOrEqual(t, warnings(), 2)
-		one.Do(0, "SETRANGE", "b", "5000000", "x")
-		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb") // this fault takes the next step
-		retried(t, `(?m)^warning: .* get no MOVED.* option set forward no$`, do, "status")
-		one.Do(0, "CONFIG", "SET", "maxmemory", "0")
-		succeeds(t, ctl(t, "--addr", one.Addrs[0], "option", "set", "forward", "no"))
-		require.Zero(t, warnings())
-		require.Contains(t, one.Do(0, "INFO", "diskv"), "slot_map_asked:1", "for the groups that still forward")
-		retried(t, "because the group has turned forwarding off", do, "status")
-		require.NotContains(t, do("status").stdout, "option set forward")
-	})
-}
-
-func TestADrainWarnsOfTheClusterClientsOfAnotherGroup(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		masters := inproc.StartShardmasters(t, 1)
-		one := inproc.StartSharded(t, masters, 1, 1)
-		two := inproc.StartSharded(t, masters, 2, 3, func(o *server.Options) { o.Forward = true })
-		do := at(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		succeeds(t, do("shard", "join", "2", strings.Join(two.Addrs, ",")))
-		dialPlain(t, one.Addrs[0]).send("CLUSTER SLOTS")
-		require.Contains(t, do("member", "drain", "0", "--group", "2").stderr, "option set forward no")
-	})
-}
-
-func TestOnlyAResetEndsTheWarningOfClusterClients(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		one := inproc.StartSharded(t, inproc.StartShardmasters(t, 1), 1, 1, func(o *server.Options) { o.Forward = true })
-		infoAfterRestart := func() string {
-			one.Stop(0)
-			one.Run(0)
-			one.AwaitReady()
-			return one.Do(0, "INFO", "diskv")
-		}
-		dialPlain(t, one.Addrs[0]).send("CLUSTER NODES")
-		require.Contains(t, infoAfterRestart(), "forwarding_hides_slot_map:1")
-		one.Do(0, "CONFIG", "RESETSTAT")
-		require.NotContains(t, infoAfterRestart(), "slot_map")
-	})
-}
-
 // joinedGroups starts a cluster of two empty groups with one member each. do runs diskvctl at its shardmaster.
 func joinedGroups(t *testing.T) (do func(...string) outcome, one, two *inproc.Group) {
 	t.Helper()

@@ -101,7 +101,7 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 			p.Notes = append(p.Notes, fmt.Sprintf("this report may lack calls older than %v, because a member has started or reset its counts then", covered.Round(time.Second)))
 		}
 		p.Notes = append(p.Notes, "HELLO, INFO and CLUSTER will show a cluster, with followers as replicas")
-		p.Notes = append(p.Notes, scopeNote(first.info["feature_level"]))
+		p.Notes = append(p.Notes, scopeNote(first.info["feature_level"], first.info["option_forward"] != "no"))
 		p.Notes = append(p.Notes, notesOn(called)...)
 	}
 	return p, nil
@@ -143,22 +143,26 @@ func texts(values []client.Value) []string {
 }
 
 // scopeNote tells what the conversion of a group with a feature level does to commands on all keys.
-func scopeNote(level string) string {
+func scopeNote(level string, forwards bool) string {
 	const subject = "SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHALL, FLUSHDB and keyspace events"
-	if release.Lacks(level, release.KeyspaceScope) {
+	switch {
+	case release.Lacks(level, release.KeyspaceScope):
 		return fmt.Sprintf("at feature level %s, %s will cover only one group: run diskvctl upgrade finish first", level, subject)
+	case !forwards && release.Lacks(level, release.ClusterForward):
+		return fmt.Sprintf("at feature level %s, each group will answer %s for all groups: run diskvctl upgrade finish first", level, subject)
+	case !forwards:
+		return "the cluster will not forward: " + subject + " cover one group, as in Redis Cluster"
 	}
-	return "the conversion sets keyspace-scope to cluster: " + subject + " cover all groups, and fail in transactions and scripts " +
-		"once further groups have joined; if your clients ask each group themselves, CONFIG SET keyspace-scope group"
+	return "the cluster will forward: " + subject + " cover all groups, and fail in transactions and scripts once further groups have joined"
 }
 
 // differences are the commands that work in another way in a sharded cluster, whatever their keys.
 var differences = []struct{ commands, change string }{
-	{"psync sync", "each group will have its own replication stream, and every migration makes replicas take a full copy"},
-	{"publish pubsub", "messages will reach all subscribers, but these will count only those of one member"},
+	{"psync sync", "once further groups have joined, a cluster that forwards refuses replicas; in another one, each group has its own replication stream"},
 	{"client|list client|kill client|unblock client|pause monitor", "these will reach one member, and PAUSE and MONITOR at a leader its group"},
-	{"client|tracking", "once further groups have joined, BCAST reports only the keys of the client's own group"},
-	{"ssubscribe", "a member refuses the shard channels of other groups with MOVED"},
+	{"client|tracking", "once further groups have joined, a cluster that forwards refuses BCAST; in another one, BCAST covers one group"},
+	{"publish pubsub", "messages will reach all subscribers; without forwarding, these will count only those of one member"},
+	{"ssubscribe", "without forwarding, a member refuses the shard channels of other groups with MOVED"},
 }
 
 // notesOn returns the differences that concern the called commands.

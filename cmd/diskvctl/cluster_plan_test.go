@@ -40,7 +40,7 @@ func TestClusterCreateReportsFirst(t *testing.T) {
 		got = create("--force")
 		require.Equal(t, cli.ExitFailure, got.status)
 		require.Regexp(t, `^obstacle: database 3 holds keys \(1\).*\n.*\nCOMMAND.*\nMOVE +1 .* 3\nMSET +1 +\d+s ago +keys in several shards +a b\n`+
-			`note: this report may lack calls older than .*\n.*\nnote: the conversion sets keyspace-scope to cluster: .*\nnote: clients have sent PUBLISH: `, got.stdout)
+			`note: this report may lack calls older than .*\n.*\nnote: the cluster will (not )?forward: .*\nnote: clients have sent PUBLISH: `, got.stdout)
 		require.Contains(t, c.do("DISKV.CLUSTER", "CREATE", masters.Addrs[0]), "database 3 holds keys")
 		unchanged()
 

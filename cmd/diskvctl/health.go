@@ -64,7 +64,6 @@ func (s *clusterStatus) observed() *health.Cluster {
 	for i := range s.Groups {
 		c.Groups = append(c.Groups, s.Groups[i].observed(s.Config))
 	}
-	s.markHiddenMaps(c)
 	if s.Config != nil {
 		c.Masters = c.Groups[0]
 		c.Config = *s.Config

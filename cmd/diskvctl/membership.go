@@ -340,11 +340,6 @@ func (g *chosenGroup) placeLeader(ctx context.Context) {
 }
 
 func (g *chosenGroup) drain(ctx context.Context, a memberArguments) error {
-	var addresses []string
-	for _, m := range g.list.Members {
-		addresses = append(addresses, m.Address)
-	}
-	g.warnOfClusterClientsAt(ctx, addresses)
 	if _, err := g.order(ctx, "DRAIN", strconv.Itoa(a.id), "YES"); err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func (a *app) option() *cobra.Command {
 		Use: "option", Short: "Show or change the options that the members of a group share",
 		Long: `Show or change the options that the members of a group share. A group stores an option when
 its members agree on the flag. If all members restart with the same new value, it adopts that.
-In a sharded cluster, each group has its own options.`,
+In a sharded cluster, each group has its own options, except forward.`,
 	},
 		&cobra.Command{
 			Use: "list", Short: "Print the options of a group", Args: cli.Arguments(0, 0), RunE: a.withGroup(a.listOptions),
@@ -34,7 +34,7 @@ In a sharded cluster, each group has its own options.`,
 		&cobra.Command{
 			Use: "set NAME VALUE", Short: "Change an option at all members, without a restart", Args: cli.Arguments(2, 2),
 			Long: `Change an option for the group at --addr. The value overrides the flags of its members, also after
-restarts. The other groups of a cluster keep their own options.
+restarts. The other groups of a cluster keep their own options, except forward.
 
 Options:` + optionsHelp(),
 			Example: `  diskvctl option set archive s3://backups/diskv
@@ -88,6 +88,9 @@ func (a *app) setOption(ctx context.Context, best member, name, value string) er
 		return fmt.Errorf("%s runs a release before 0.3: restart all members with the new flag", best.address)
 	}
 	option, known := groupopt.Find(strings.ToLower(name))
+	if known && option == groupopt.Forward && best.info["service"] != "plain" {
+		return a.setForward(ctx, best, value)
+	}
 	if option == groupopt.BackupKey || envelope.HasPrivateKey(value) { // a private key must not even reach a member
 		if _, err := envelope.ParsePublicKeys(value); err != nil {
 			return cli.Usage("%s: %w", name, err)

@@ -233,7 +233,7 @@ func (a *app) printStatus(s *clusterStatus) {
 		case i == 0: // it is the next step
 		case f.Kind == health.MassDeletion.Name && s.Findings[0].Kind == f.Kind:
 			older = append(older, fmt.Sprintf("then: %s. %s\n", f.Text, f.Remedy))
-		case f.Kind == health.MassDeletion.Name, f.Kind == health.MapHidden.Name:
+		case f.Kind == health.MassDeletion.Name, f.Kind == health.ScopeDisagrees.Name:
 			a.Printf("%s: %s. %s\n", f.Severity, f.Text, f.Remedy)
 		case f.Severity != health.Note.String():
 			a.Printf("%s: %s\n", f.Severity, f.Text)

@@ -186,25 +186,12 @@ func TestADrainedGroupTellsAScanThatItsMapIsOutdated(t *testing.T) {
 	})
 }
 
-func TestStatusNamesAScopeThatRepeatsKeys(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		do, one, _ := joinedGroups(t)
-		one.Do(0, "CONFIG", "SET", "keyspace-scope", "cluster")
-		require.NotContains(t, do("status").stdout, "keyspace-scope")
-		one.Do(0, "CLUSTER", "SLOTS")
-		require.Contains(t, do("status").stdout, "run CONFIG SET keyspace-scope group")
-		one.Do(0, "CONFIG", "SET", "keyspace-scope", "group")
-		require.NotContains(t, do("status").stdout, "keyspace-scope")
-	})
-}
-
 func TestAFlushDuringADrainStaysKnown(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		d := holdShard(t, "", "shard", "leave", "1")
 		d.two.Do(0, "SET", "a", "v")
-		d.two.Do(0, "CONFIG", "SET", "keyspace-scope", "cluster")
+		d.two.Do(0, "DISKV.OPTION", "forward", "yes")
 		left := make(chan outcome)
 		go func() { left <- d.do("shard", "leave", "1") }()
 		time.Sleep(time.Second)

@@ -67,7 +67,7 @@ func (a *app) withGroup(f func(ctx context.Context, best member, members []membe
 	})
 }
 
-func (a *app) printUpgrade(_ context.Context, best member, members []member) error {
+func (a *app) printUpgrade(ctx context.Context, best member, members []member) error {
 	wait := time.Duration(best.number("feature_level_wait_ms")) * time.Millisecond
 	s := upgradeStatus{Level: best.info["feature_level"], Next: best.info["feature_level_next"], Wait: wait.Seconds()}
 	var rows [][]string
@@ -76,6 +76,9 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 		r := memberRelease{i, m.address, cmp.Or(m.info["diskv_version"], "unreachable"), best.info[fmt.Sprintf("member%d_supports", i)]}
 		s.Members = append(s.Members, r)
 		rows = append(rows, []string{fmt.Sprint("  ", i), r.Address, r.Release, r.Supports})
+	}
+	if err := a.scopeConflict(ctx, best); err != nil {
+		a.Warnf("%v", err)
 	}
 	return a.Result(s, func() {
 		silent := slices.IndexFunc(members, func(m member) bool { return m.err != nil })
@@ -102,6 +105,9 @@ func (a *app) printUpgrade(_ context.Context, best member, members []member) err
 func (a *app) finishUpgrade(ctx context.Context, best member, _ []member) error {
 	if best.role() != "leader" {
 		return fmt.Errorf("%w: see diskvctl status", best.noLeader())
+	}
+	if err := a.scopeConflict(ctx, best); err != nil {
+		return err
 	}
 	if _, err := a.client.Ask(ctx, best.address, "DISKV.UPGRADE", "FINISH"); err != nil {
 		return err

@@ -288,7 +288,7 @@ func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to sh
 	case datadir.Store:
 		machine.Relocate(to)
 		s.Service, s.successor = paxos.ServiceSharded, paxos.ClusterID(incarnation(group))
-		if m[i].Converted {
+		if _, stored := machine.ClusterForward(); m[i].Converted && !stored {
 			s.Notes = append(s.Notes, "this group was a plain one at first: start it with --forward if its clients have no cluster mode")
 		}
 		if servers := to.Servers[group]; !slices.Equal(servers, m[i].Servers) {

@@ -76,6 +76,9 @@ func (c *Cluster) findings() []*Finding {
 		}
 		j.find(setupsDiffer, fmt.Sprintf("the groups disagree on %s %q", d.Kind, d.Name), fmt.Sprintf("%s Below feature level %v, edit each group.", step, release.SharedSetup))
 	}
+	if f := c.ScopeConflict(); f != nil && c.Masters != nil { // one group cannot tell whether the others forward
+		j.found = append(j.found, f)
+	}
 	if skew, text := c.ClockSkew(); skew > maxClockSkew {
 		j.find(clocksDiffer, text, "Synchronise both with NTP.")
 	}

@@ -113,5 +113,5 @@ func (k Kind) worseIf(holds bool, c Condition) Kind {
 	return k
 }
 
-// MapHidden lasts until an option changes, so status shows that command also behind a more urgent finding.
-var MapHidden = Kind{"slot_map_hidden", CheckMembers, Warning, Healthy}
+// ScopeDisagrees lasts until an option changes, so status shows that command also behind a more urgent finding.
+var ScopeDisagrees = Kind{"scope_disagrees", CheckMembers, Warning, Healthy}

@@ -246,7 +246,7 @@ func (j *judge) sharedOptions() {
 func (j *judge) sharedOption(m *Member, o groupopt.Option) {
 	own, led, flag := m.Facts.Options[o], j.Leader.Facts.Options[o], m.Facts.Overridden[o]
 	switch {
-	case flag != "" && o == groupopt.Forward && own == "no": // status itself advises that value for cluster clients
+	case flag != "" && o == groupopt.Forward && own == "no": // turning it on would change the whole cluster
 		j.findAt(m, optionsDiffer, "has a flag --forward that its group overrides", "Remove that flag. It has no effect, because the group has turned forwarding off.")
 	case flag != "":
 		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has a flag --%v that its group overrides", o), "Remove that flag or its config line, or change the group:")

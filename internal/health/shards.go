@@ -3,6 +3,8 @@ package health
 import (
 	"fmt"
 
+	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
 )
 
@@ -14,21 +16,12 @@ type Shards struct {
 	Starved int64
 	// StarvedOfDisk means that they wait for its disk space.
 	StarvedOfDisk bool
-	// HidesMap means that the member forwards commands, although a client has lately asked it for the slot map.
-	HidesMap bool
-	// RepeatsKeys means that such a client gets the keys of all groups from each of them.
-	RepeatsKeys bool
+	// Scope is the setting keyspace-scope. It is empty at a member of release 0.7.
+	Scope string
 }
 
-// The words for [Shards.HidesMap].
-const (
-	HiddenMap     = "forwards commands, so its cluster clients get no MOVED, and miss the groups that join or leave"
-	ShowMap       = "If all clients use cluster mode, make sure that keyspace-scope is group, and turn forwarding off"
-	EndForwarding = "option set forward no"
-)
-
 func (r *reader) shards() Shards {
-	s := Shards{HidesMap: r.flag("forwarding_hides_slot_map"), RepeatsKeys: r.flag("scope_repeats_keys")}
+	s := Shards{Scope: r.text("keyspace_scope")}
 	for m := r.misfit(0); m.Lacking > 0; m = r.misfit(len(s.Misfits)) {
 		s.Misfits = append(s.Misfits, m)
 	}
@@ -97,25 +90,34 @@ func (j *judge) shards() {
 			j.find(shardMisfits, text+"; to return them to their old groups, run "+command, remedy)
 		}
 	}
-	j.hiddenMap()
-	j.repeatedKeys()
 }
 
-func (j *judge) repeatedKeys() {
-	for m := range j.answering {
-		if m.Facts.Shards.RepeatsKeys {
-			j.find(MapHidden, j.Name+" has keyspace-scope cluster, so SCAN and DBSIZE of its cluster clients cover each key several times",
-				"If all clients use cluster mode, run CONFIG SET keyspace-scope group.")
-			return
+// ScopeConflict returns the finding for a cluster whose option forward disagrees with its keyspace-scope, or nil. The command
+// turns forwarding on if any member forwards, because that serves both kinds of client.
+func (c *Cluster) ScopeConflict() *Finding {
+	var conflict *Member
+	settled := "no"
+	for _, g := range c.Groups {
+		for m := range g.answering {
+			f := m.Facts
+			if g.Unlisted || g.Forfeited || f.Shards.Scope == "" || release.Lacks(f.Level, release.KeyspaceScope) {
+				continue
+			}
+			forwards := f.Options[groupopt.Forward] == "yes"
+			if forwards {
+				settled = "yes"
+			}
+			if conflict == nil && forwards != (f.Shards.Scope == "cluster") && release.Lacks(f.Level, release.ClusterForward) {
+				conflict = m
+			}
 		}
 	}
-}
-
-func (j *judge) hiddenMap() {
-	for m := range j.answering {
-		if m.Facts.Shards.HidesMap {
-			j.find(MapHidden, j.Name+" "+HiddenMap, ShowMap+":").Command = "diskvctl --addr " + input.ShellWord(m.Address) + " " + EndForwarding
-			return
-		}
+	if conflict == nil {
+		return nil
 	}
+	var j judge
+	f := j.find(ScopeDisagrees, fmt.Sprintf("%s has forward %s, but keyspace-scope %s, so commands on all keys miss or repeat keys, and the feature level does not rise to %v",
+		conflict.Address, conflict.Facts.Options[groupopt.Forward], conflict.Facts.Shards.Scope, release.ClusterForward), "Set both in all groups:")
+	f.Command = "diskvctl --addr " + input.ShellWord(conflict.Address) + " option set forward " + settled
+	return f
 }

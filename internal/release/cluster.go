@@ -37,5 +37,9 @@ const LeavingAddresses = Sixth
 // so a move that stood still put off their deadlines.
 const AgingOnTheWay = Sixth
 
+// ClusterForward makes the option forward one for all groups of a cluster. The setting keyspace-scope stores it, so the two
+// cannot disagree. A cluster rises to this level only when they agree.
+const ClusterForward = Eighth
+
 // NoSlotsInClusters refuses DISKV.SLOT in a sharded cluster, where a key that moves gets its slot from another log.
 const NoSlotsInClusters = Eighth

@@ -134,8 +134,9 @@ func New(r *replica.Replica, c Config) *Loop {
 		mover:   shardMover{mover: migrate.New(c.Mover), pace: pace{interval: c.Tick, due: true}},
 		census:  census{census: migrate.NewCensus(), pace: pace{interval: c.Tick, due: true}},
 	}
-	l.options.follow(r)
-	if rd := l.look(); rd.store != nil {
+	rd := l.look()
+	l.options.follow(rd)
+	if rd.store != nil {
 		l.waiters.follow(rd)
 	}
 	return l
@@ -173,13 +174,13 @@ func (l *Loop) Output() replica.Output {
 	rd := l.look()
 	l.disk.handover.run(rd, l.waiters.dispatcher.AwaitsSuccessor())
 	if rd.hasWholeStore() {
-		l.mover.run(rd)
+		l.mover.run(rd, l.options.present)
 	}
 	if l.config.Masters != nil {
 		l.census.run(rd, l.config.Masters(rd.replica))
 	}
 	out := rd.replica.Output()
-	l.options.follow(rd.replica)
+	l.options.follow(l.look())
 	return out
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/shard/migrate"
@@ -35,7 +36,7 @@ type shardMover struct {
 }
 
 // run steps the mover if that is due.
-func (m *shardMover) run(rd *round) {
+func (m *shardMover) run(rd *round, options *Options) {
 	r := rd.replica
 	if !rd.store.Sharded() {
 		m.limited = false
@@ -62,6 +63,11 @@ func (m *shardMover) run(rd *round) {
 		}
 		ready := r.BeginAt(m.clusterLevel)
 		if !ready {
+			return
+		}
+		// With its first config the group may found a cluster, which then has its option.
+		if forwards := options.Values[groupopt.Forward] == "yes"; r.Level() >= release.ClusterForward && forwards != rd.store.ClusterScope() {
+			r.Propose(unheeded{}, kv.ForwardCommand(forwards).Append(nil))
 			return
 		}
 	}

@@ -2,8 +2,8 @@ package loop
 
 import (
 	"diskv/internal/state/groupopt"
+	"diskv/kv"
 	"diskv/paxos"
-	"diskv/replica"
 )
 
 // Options are the options that the members of a group share, as they hold at this member. They never change.
@@ -26,11 +26,27 @@ type optionSource struct {
 	stored    groupopt.Stored
 	formed    paxos.Service // an empty member learns it from its group
 	onlyVoter bool
+	forward   string // of the cluster; empty: the group has its own
 }
 
-func (o *optionsInForce) follow(r *replica.Replica) {
+// clusterForward returns the option forward of a store's cluster, or "". store is nil in a shardmaster.
+func clusterForward(store *kv.Store) string {
+	if store == nil {
+		return ""
+	}
+	switch forwards, ok := store.ClusterForward(); {
+	case !ok:
+		return ""
+	case forwards:
+		return "yes"
+	}
+	return "no"
+}
+
+func (o *optionsInForce) follow(rd *round) {
+	r := rd.replica
 	id := r.Identity()
-	source := optionSource{*r.GroupOptions(), id.Service, r.Members().Voters == paxos.Only(id.Index)}
+	source := optionSource{*r.GroupOptions(), id.Service, r.Members().Voters == paxos.Only(id.Index), clusterForward(rd.store)}
 	if o.present != nil && source == o.source {
 		return
 	}
@@ -41,5 +57,9 @@ func (o *optionsInForce) follow(r *replica.Replica) {
 		r.SetFlags(next.Flags)
 	}
 	next.Values = o.source.stored.InForce(&next.Flags, source.onlyVoter)
+	if source.forward != "" {
+		next.Values[groupopt.Forward] = source.forward
+		next.Stored = next.Stored.With(groupopt.Forward)
+	}
 	o.present = next
 }

@@ -254,7 +254,11 @@ func (srv *Server) traceScripts(r *replica.Replica) {
 
 // relayLogged sends the publication of a logged command to the members of all other groups.
 func (srv *Server) relayLogged(p kv.Publication, label resume.Label) {
-	srv.router.RelayLater(srv.router.OtherGroups(), pipeline.AppendRelayed(nil, nil, label, []byte("PUBLISH"), p.Channel, p.Payload))
+	name := "PUBLISH"
+	if p.Scope == kv.ToShard {
+		name = "SPUBLISH"
+	}
+	srv.router.RelayLater(srv.router.OtherGroups(), pipeline.AppendRelayed(nil, nil, label, []byte(name), p.Channel, p.Payload))
 }
 
 func (srv *Server) eachSecond() {

@@ -148,6 +148,11 @@ func (rt *Router) convertPlain(ctx context.Context, shardmasters, obstacles []st
 	case err != nil:
 		return "ERR " + err.Error()
 	}
+	if v := rt.View(); v.Level >= release.ClusterForward {
+		if refusal := rt.execute(kv.ForwardCommand(v.Forwards).Append(nil)); refusal != "" {
+			return refusal
+		}
+	}
 	refusal = rt.execute(kv.AppendConvert(nil, first, shardmasters))
 	if refusal == "" {
 		rt.node.Logger().Info("the group is now the first one of a sharded cluster", "shardmasters", strings.Join(shardmasters, ","))

@@ -31,7 +31,7 @@ func (rt *Router) followLevel(ctx context.Context) {
 	if err != nil || !beginning && l.Supported <= l.Group {
 		return
 	}
-	limit := rt.allowedLevel(ctx, l.Supported)
+	limit := rt.View().CapLevel(rt.allowedLevel(ctx, l.Supported))
 	rt.node.Post(func(r *replica.Replica) {
 		r.LimitLevel(max(limit, release.First))
 		rt.node.Loop().SetClusterLevel(limit)
@@ -56,4 +56,13 @@ func (rt *Router) allowedLevel(ctx context.Context, supported release.Level) rel
 		supported = min(supported, ask(g.Servers, 1))
 	}
 	return supported
+}
+
+// CapLevel lowers a level to which the group could rise, if the rise would change what its clients see: the option forward
+// would then follow a keyspace-scope that disagrees with it. An operator has to choose between them.
+func (v *View) CapLevel(l release.Level) release.Level {
+	if v.Level < release.ClusterForward && v.Sharded() && v.InCluster() && v.Forwards != v.ClusterScope {
+		return min(l, release.ClusterForward-1)
+	}
+	return l
 }

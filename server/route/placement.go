@@ -35,7 +35,6 @@ func (m *placement) observe(store *kv.Store) {
 
 // describe adds the service and the place of the shards to a view if the state has changed.
 func (m *placement) describe(store *kv.Store, v *View) {
-	v.ClusterScope = store.ClusterScope()
 	m.observe(store)
 	if m.shown {
 		return

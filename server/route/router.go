@@ -234,6 +234,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 		shown := rt.leadersSettings.of(store, next.Stateless)
 		next.RedisVersion = shown.redisVersion
 		next.ReplicatePublish = shown.replicatePublish
+		next.ClusterScope = shown.clusterScope
 		next.LogsClients = store.LogsClients()
 		if r.Founding() && !r.HasLostDisk() || r.AwaitsFirstCommand() {
 			next.StandaloneReplies = next.Plain() && rt.opts.SentinelListen == ""

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -18,12 +19,14 @@ import (
 type shownSettings struct {
 	redisVersion     release.RedisVersion
 	replicatePublish bool
+	clusterScope     bool
 }
 
 // Their names.
 const (
 	redisVersionName     = "redis-version"
 	replicatePublishName = "replicate-publish"
+	scopeName            = "keyspace-scope"
 )
 
 // settingsPause is the time between two questions for them.
@@ -42,7 +45,7 @@ func (l *leadersSettings) of(store *kv.Store, stateless bool) shownSettings {
 	if stateless && l.shown != nil {
 		return *l.shown
 	}
-	return shownSettings{store.RedisVersion(), store.Setting(replicatePublish) != 0}
+	return shownSettings{store.RedisVersion(), store.Setting(replicatePublish) != 0, store.ClusterScope()}
 }
 
 // followSettings asks the leader for its settings if this member turns out to be stateless.
@@ -68,7 +71,7 @@ func (rt *Router) followSettings() {
 
 // askForSettings asks the leader once, and reports whether it has answered.
 func (rt *Router) askForSettings() bool {
-	reply := rt.QueryLeader(queryTimeout, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte(redisVersionName), []byte(replicatePublishName)})
+	reply := rt.QueryLeader(queryTimeout, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte(redisVersionName), []byte(replicatePublishName), []byte(scopeName)})
 	if reply.Kind == 0 || reply.Err() != nil {
 		return false
 	}
@@ -109,5 +112,25 @@ func (s *shownSettings) take(pair []resp.Value) {
 		}
 	case replicatePublishName:
 		s.replicatePublish = value == "yes"
+	case scopeName:
+		s.clusterScope = value == "cluster"
 	}
+}
+
+// CoversAllGroups reports whether the members of the cluster forward, and answer a command on all keys for all groups.
+// A shardmaster asks the first group that answers.
+func (rt *Router) CoversAllGroups() bool {
+	v := rt.View()
+	if !rt.opts.Shardmaster() || v.Placed == nil {
+		return v.Forwards && v.ClusterScope
+	}
+	for _, g := range v.Placed.Groups {
+		ctx, cancel := context.WithTimeout(rt.ctx, queryTimeout)
+		reply, err := rt.queryLinks.ask(ctx, g.Servers, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte("forward"), []byte(scopeName)})
+		cancel()
+		if err == nil && len(reply.Elems) == 4 {
+			return string(reply.Elems[1].Str) == "yes" && string(reply.Elems[3].Str) == "cluster"
+		}
+	}
+	return false
 }

@@ -45,7 +45,7 @@ type View struct {
 	ReplicatePublish bool
 	// Source is the primary that the group follows during diskvctl migrate, or empty. Sentinel clients get its address.
 	Source string
-	// ClusterScope means that the group is sharded, and has keyspace-scope cluster.
+	// ClusterScope means that the group is sharded, and commands on all keys cover all groups. From level 0.8 it follows Forwards.
 	ClusterScope bool
 	// Forwards means that this member forwards the commands of its clients instead of redirecting them.
 	Forwards bool
@@ -150,8 +150,20 @@ func (v *View) SoleGroup() bool {
 	return v.Placed != nil && len(v.Placed.Groups) == 1 && v.Placed.Groups[0].ID == v.group
 }
 
+// ForwardsToGroups reports whether this member's clients use keys of other groups, perhaps without knowing it.
+func (v *View) ForwardsToGroups() bool {
+	return v.Forwards && v.Sharded() && v.Placed != nil && !v.SoleGroup()
+}
+
 // Serves reports whether this member's group serves a shard.
 func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }
+
+// SharesShardChannels reports whether all groups get each shard message. The clients of a cluster that forwards cannot find
+// the group of a channel.
+func (v *View) SharesShardChannels() bool { return v.ClusterScope && v.Level >= release.ClusterForward }
+
+// HasChannels reports whether this member gets the messages on the channels of a shard.
+func (v *View) HasChannels(id shard.ID) bool { return v.Serves(id) || v.SharesShardChannels() }
 
 // OtherGroups returns the addresses that the config has for the members of all other groups.
 // [Router.OtherGroups] also follows later changes.

@@ -130,6 +130,7 @@ func clusterNodes(m *process.Member) []nodeLine {
 		return nil
 	}
 	defer conn.Close()
+	_, _ = conn.Do("DISKV.ROUTES", "IDENTITY") // so that a cluster that forwards shows all groups
 	v, err := conn.Do("CLUSTER", "NODES")
 	if err != nil {
 		return nil

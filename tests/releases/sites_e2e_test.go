@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -248,15 +249,56 @@ func (o *opened) awaitLevel(level string) {
 	}
 }
 
-// finishUpgrade raises the level of each group, the shardmasters first.
+// finishUpgrade raises the level to that of this release.
 func (o *opened) finishUpgrade() {
 	o.t.Helper()
-	for _, g := range o.All() {
-		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level_next", release.Current.String()))
-		o.run(site.Control(g) + " upgrade finish")
-		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", release.Current.String()))
+	if o.hasScopeConflict() {
+		if release.Lacks(o.release, release.KeyspaceScope) {
+			o.rise(release.ClusterForward - 1)
+		}
+		o.run(site.Control(o.Shardmasters) + " option set forward yes")
 	}
+	o.rise(release.Current)
 	o.upgraded = true
+}
+
+// rise raises the level of each group, the shardmasters first.
+func (o *opened) rise(to release.Level) {
+	o.t.Helper()
+	for _, g := range o.All() {
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level_next", to.String()))
+		if to == release.Current || g == o.Shardmasters {
+			o.run(site.Control(g) + " upgrade finish")
+		}
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", to.String()))
+	}
+}
+
+const groupScope, clusterScope = "keyspace-scope|$5|group", "keyspace-scope|$7|cluster"
+
+// hasScopeConflict reports whether the site is a cluster that was recorded with forwarding, but with the scope of one group.
+func (o *opened) hasScopeConflict() bool {
+	return o.Masters != nil && !strings.Contains(read(o.t, o.dir, "content.txt"), clusterScope)
+}
+
+// coverAllGroups changes the recorded replies of such a cluster to those after the end of the conflict.
+func coverAllGroups(scripts []golden.Script) {
+	var keys int
+	var sizes []*string
+	for _, script := range scripts[1:] { // after the shardmasters
+		for i := range script.Steps {
+			step := &script.Steps[i]
+			step.Reply = strings.ReplaceAll(step.Reply, groupScope, clusterScope)
+			if step.Line == "DBSIZE" {
+				n, _ := strconv.Atoi(strings.TrimPrefix(step.Reply, ":"))
+				keys += n
+				sizes = append(sizes, &step.Reply)
+			}
+		}
+	}
+	for _, size := range sizes {
+		*size = fmt.Sprint(":", keys)
+	}
 }
 
 // restart stops all members when they have archived their entries, and starts them again.
@@ -295,6 +337,9 @@ func (o *opened) use() {
 		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100") // the same number, in its shortest form
 	}
 	scripts := golden.ParseScripts(content)
+	if o.upgraded && o.hasScopeConflict() {
+		coverAllGroups(scripts)
+	}
 	if o.upgraded && o.Masters != nil {
 		o.awaitSharedPrograms(scripts)
 	}

@@ -181,9 +181,9 @@ var Topics = []Topic{
 		{Name: "group", Flag: true, Scope: Start, Unit: Count, Default: "1",
 			Help: "`number` of the group, from 1"},
 		{Name: "forward", Flag: true, Scope: Option, Unit: Switch, Default: "yes",
-			Help: "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given"},
+			Help: "forward commands to the responsible leader instead of replying MOVED; with --shardmasters only if given, and the first group decides for its cluster"},
 		{Name: "keyspace-scope", Scope: Cluster, Default: "group",
-			Help: "what SCAN, KEYS, DBSIZE and FLUSHALL cover: group or cluster"},
+			Help: "shows what SCAN, KEYS, DBSIZE and FLUSHALL cover: cluster if it forwards, or else group"},
 	}},
 	{"Logs and debugging", []Setting{
 		{Name: "log", Flag: true, Scope: Start, Default: "text",

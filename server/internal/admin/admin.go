@@ -110,8 +110,6 @@ type Service struct {
 	Member
 	opts *config.Options
 
-	SlotMap SlotMapUse
-
 	file    *File
 	note    note
 	texts   byName // values of remembered settings
@@ -136,7 +134,6 @@ type Service struct {
 // New returns the service of a member.
 func New(m Member) *Service {
 	s := &Service{Member: m, opts: m.Node.Options(), lending: make(chan struct{}, maxBackups)}
-	s.SlotMap.open(s.disk(), s.opts.Dir, m.Node.Logger())
 	return s
 }
 

@@ -114,7 +114,7 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 // mayLackSettingsOfCluster reports whether the group may have missed a CONFIG SET at another group, which waits only
 // briefly for a silent one.
 func (s *Service) mayLackSettingsOfCluster(shared []*setting) bool {
-	ofCluster := slices.ContainsFunc(shared, func(p *setting) bool { return p.def.Scope == settingdef.Cluster })
+	ofCluster := slices.ContainsFunc(shared, func(p *setting) bool { return p.def.Scope == settingdef.Cluster || p.name == "forward" })
 	return ofCluster && s.Router.View().SharesSetup() && !s.Router.HasPrograms()
 }
 

@@ -113,6 +113,9 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			wrong = "duplicate parameter"
 		case p.startOnly && p.get(s) != string(value):
 			wrong = p.immutable()
+		case s.followsForward(p):
+			s.catchUp(patiently)
+			wrong = s.checkScope(p, value)
 		case p.group != nil && s.lacks(p.group) == "":
 			replicated[p.group], wrong = p.group.Parse(value)
 			if wrong == "" {
@@ -187,7 +190,6 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 func (s *Service) configResetStat(c Conn, _ [][]byte) {
 	s.Metrics.Reset()
 	s.Traffic.Reset()
-	s.SlotMap.forget()
 	s.Replicas.ResetCounts()
 	s.Router.Migrated.In.Store(0)
 	s.Router.Migrated.Out.Store(0)

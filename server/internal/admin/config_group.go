@@ -18,6 +18,9 @@ func groupSettings() (all []setting) {
 		if g.Name == settings.MaxMemory {
 			p.get, p.set = getStateLimit, parsed(anySize, (*Service).capMemory)
 		}
+		if g.Name == keyspaceScope {
+			p.get = getScope
+		}
 		if g.Name == forbiddenInScripts {
 			p = p.hide().atStart().words()
 		}

@@ -226,6 +226,11 @@ func (s *Service) commandFor(e entry, users *acl.Users) [][]byte {
 	switch {
 	case e.edit == nil && e.setting == nil:
 		return nil
+	case e.setting != nil && s.followsForward(e.setting):
+		if wrong := s.checkScope(e.setting, []byte(e.value)); wrong != "" && !e.gone {
+			s.Node.Logger().Error("remove this directive from the config file", "directive", e.key, "error", wrong)
+		}
+		return nil
 	case s.holds(e, users) && (e.key != standaloneReplies || s.opts.SentinelListen == ""): // the first command may yet change it
 		return nil
 	case e.edit != nil:
@@ -238,6 +243,9 @@ func (s *Service) commandFor(e entry, users *acl.Users) [][]byte {
 
 // holds reports whether an entry would change nothing.
 func (s *Service) holds(e entry, users *acl.Users) bool {
+	if e.edit == nil && s.followsForward(e.setting) {
+		return s.checkScope(e.setting, []byte(e.value)) == ""
+	}
 	if e.edit == nil {
 		return e.setting.group.Format(s.applied(e.setting.group)) == e.value
 	}

@@ -48,6 +48,7 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 		c.Fail(refusal)
 		return
 	}
+	ofCluster := s.hasClusterForward()
 	var reply resp.Value
 	switch v := s.Router.View(); {
 	case v.Stateless:
@@ -56,6 +57,8 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 		reply = errorValue(release.TooNew("DISKV.OPTION", release.GroupOptions, v.Level))
 	case v.Known && v.Level < release.EncryptedBackups && edit.Option == groupopt.BackupKey:
 		reply = errorValue(release.TooNew(edit.Option.String(), release.EncryptedBackups, v.Level))
+	case edit.Option == groupopt.Forward && ofCluster:
+		reply = s.setClusterForward(c, edit.Value == "yes")
 	case v.Leading:
 		reply = s.proposeOption(edit)
 	case !v.Known || c.FromMember():

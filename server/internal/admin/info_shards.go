@@ -7,7 +7,7 @@ import (
 	"diskv/server/node"
 )
 
-// infoObstacles writes the fields about the obstacles of a resharding, if there are any.
+// infoObstacles writes the fields about the obstacles of a resharding, if there are any, and of an upgrade.
 func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 	for i, m := range st.Misfits {
 		prefix := "misfit_"
@@ -22,14 +22,5 @@ func (s *Service) infoObstacles(w *strings.Builder, st *node.Status) {
 	if st.Starved {
 		field(w, "frozen_shards_lack_memory", 1)
 	}
-	if !s.SlotMap.isRecent() {
-		return
-	}
-	field(w, "slot_map_asked", 1) // the client uses the other groups too, which may forward
-	if st.Shared.Forward {
-		field(w, "forwarding_hides_slot_map", 1)
-	}
-	if v := s.Router.View(); v.ClusterScope && !v.SoleGroup() {
-		field(w, "scope_repeats_keys", 1)
-	}
+	field(w, "keyspace_scope", scopeText(s.Router.View().ClusterScope))
 }

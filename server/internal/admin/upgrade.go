@@ -44,7 +44,7 @@ func (s *Service) upgrade(c Conn, args [][]byte) {
 	case founding && s.opts.Shardmaster(): // a new group would begin at too low a level
 		c.Fail("TRYAGAIN this shardmaster does not know the feature level of its cluster yet")
 	default:
-		c.Reply(resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), int64(l.Group)), int64(l.Supported)))
+		c.Reply(resp.AppendInt(resp.AppendInt(resp.AppendArray(nil, 2), int64(l.Group)), int64(s.Router.View().CapLevel(l.Supported))))
 	}
 }
 

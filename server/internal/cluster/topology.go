@@ -42,6 +42,31 @@ type Topology struct {
 // Some clients never ask again after a reply without an owner.
 func (m *Member) Topology() *Topology { return m.topologyWith(m.router.Health) }
 
+// ForLibraries is Topology as a Redis library must see it. The library sends a command on all keys to each master, and learns
+// of a new group only from MOVED. So a cluster that forwards, where any member covers all keys, appears as one group.
+func (m *Member) ForLibraries() *Topology {
+	t := m.Topology()
+	if m.router.CoversAllGroups() {
+		t.showOneGroup()
+	}
+	return t
+}
+
+// showOneGroup gives all shards to the own group, or to the first one if the config lacks it.
+func (t *Topology) showOneGroup() {
+	if len(t.config.Groups) == 0 {
+		return
+	}
+	shown, ok := t.config.Group(t.group)
+	if !ok {
+		shown = t.config.Groups[0]
+	}
+	t.config = &shard.Config{Num: t.config.Num, Groups: []shard.Group{shown}}
+	for id := range t.config.Owner {
+		t.config.Owner[id] = shown.ID
+	}
+}
+
 // Routes is like Topology, and includes the failed members.
 func (m *Member) Routes() *Topology {
 	return m.topologyWith(func(shard.GroupID) route.GroupHealth { return nil })

@@ -48,6 +48,8 @@ func clientTracking(c *Client, args [][]byte) {
 		refusal = errBroadcastSwitch
 	case o.Broadcast && (o.OptIn || o.OptOut):
 		refusal = errBroadcastOpt
+	case o.Broadcast && c.member.Router.View().ForwardsToGroups():
+		refusal = "ERR this member forwards to other groups, whose changes BCAST would miss: track without BCAST"
 	case o.OptIn && o.OptOut:
 		refusal = errTrackingBoth
 	case o.OptIn && old.OptOut || o.OptOut && old.OptIn:

@@ -36,7 +36,7 @@ func clusterSubcommands() []subcommand {
 			tips: "nondeterministic_output", summary: "Describes the cluster in numbers.", usage: []string{
 				"INFO", "    Return information about the cluster."},
 			run: func(c *Client, _ [][]byte) {
-				c.reply(resp.AppendVerbatim(nil, "txt", c.member.Cluster.Topology().Info()))
+				c.reply(resp.AppendVerbatim(nil, "txt", askedTopology(c).Info()))
 			}},
 		{name: "keyslot", arity: 3, since: "3.0.0",
 			syntax: "key", summary: "Returns the shard of a key.", usage: []string{
@@ -105,12 +105,12 @@ func clusterSubcommands() []subcommand {
 // appearance returns the member as this client sees it.
 func (c *Client) appearance() *cluster.Member { return c.member.Cluster.For(c.session.Relay) }
 
-// askedTopology notes that a cluster client asks for the slot map, and returns that. diskv's own tools need no MOVED.
+// askedTopology returns the slot map for this client. diskv's own tools ask each group for its keys, so they get all groups.
 func askedTopology(c *Client) *cluster.Topology {
-	if !c.session.Native && c.session.State.LibName != "diskvctl" {
-		c.member.Admin.SlotMap.Note(c.member.Pool.Go)
+	if c.session.GroupScope || c.session.State.LibName == "diskvctl" {
+		return c.member.Cluster.Topology()
 	}
-	return c.member.Cluster.Topology()
+	return c.member.Cluster.ForLibraries()
 }
 
 func clusterSlots(c *Client, _ [][]byte) { c.reply(askedTopology(c).AppendSlots(nil)) }

@@ -82,7 +82,7 @@ func (m *Member) awaitFirstLeader() {
 	}
 }
 
-// subscribeShard implements SSUBSCRIBE. Any member of the shard's group accepts it.
+// subscribeShard implements SSUBSCRIBE. Any member that has the shard's channels accepts it.
 func subscribeShard(c *Client, args [][]byte) {
 	req := command.Request{Prepared: kv.Prepared{Keyed: true, Shard: shard.Of(args[1])}}
 	elsewhere := func(name []byte) bool { return shard.Of(name) != req.Shard }
@@ -94,12 +94,15 @@ func subscribeShard(c *Client, args [][]byte) {
 		c.fail(command.ErrCrossSlot)
 		return
 	}
-	if d := c.pipeline.AwaitShard(&req.Prepared); !c.member.Router.View().Serves(req.Shard) {
-		c.fail(req.Redirect(d))
-		return
+	if !c.member.Router.View().HasChannels(req.Shard) {
+		d := c.pipeline.AwaitShard(&req.Prepared)
+		if !c.member.Router.View().HasChannels(req.Shard) {
+			c.fail(req.Redirect(d))
+			return
+		}
 	}
 	subscribeTo(c, pubsub.ShardChannels, args[1:])
-	if !c.member.Router.View().Serves(req.Shard) {
+	if !c.member.Router.View().HasChannels(req.Shard) {
 		c.member.unsubscribeMigrated()
 	}
 }
@@ -140,7 +143,7 @@ func (m *Member) awaitCounted() {
 
 // unsubscribeMigrated ends the subscriptions to channels whose shards have left the group.
 func (m *Member) unsubscribeMigrated() {
-	m.Broker.UnsubscribeMigrated(func(id shard.ID) bool { return m.Router.View().Serves(id) })
+	m.Broker.UnsubscribeMigrated(func(id shard.ID) bool { return m.Router.View().HasChannels(id) })
 }
 
 // WatchViews tells the subscribers of changed leaders and migrated shards, until the server
@@ -157,6 +160,28 @@ func (m *Member) WatchViews() {
 		m.Cluster.AnnounceLeader(m.Broker, old, view)
 		m.unsubscribeMigrated()
 		m.followMembership(old, view)
+		if view.ForwardsToGroups() && !old.ForwardsToGroups() {
+			m.endBroadcasts()
+		}
+	}
+}
+
+// endBroadcasts disconnects the clients with BCAST once they can use keys of other groups. Their caches would miss those changes.
+func (m *Member) endBroadcasts() {
+	for _, c := range m.clients.all() {
+		if mode := c.session.Shown().Tracking; mode.On && mode.Broadcast {
+			c.conn.HangUp()
+			m.hangUpTarget(mode.TargetID)
+		}
+	}
+}
+
+// hangUpTarget disconnects the client that gets the invalidations of another one. Libraries empty their cache when they lose it.
+func (m *Member) hangUpTarget(id int64) {
+	for _, c := range m.clients.all() {
+		if int64(c.session.ID) == id {
+			c.conn.HangUp()
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ var replyUndelivered = resp.AppendError(nil, verdict.UnknownResult+" the message
 
 // publishesHere reports whether the channel of a publication belongs to this group. Then it needs a majority, but no leader.
 func (e *executor) publishesHere(req *command.Request) bool {
-	return !req.Keyed || e.session.Forwarded || e.member.Router.View().Serves(req.Shard)
+	return !req.Keyed || e.session.Forwarded || e.member.Router.View().HasChannels(req.Shard)
 }
 
 func (e *executor) enqueuePublication(req *command.Request) {
@@ -159,7 +159,7 @@ func (e *executor) deliverRelayed(messages []*request) {
 func (e *executor) deliverOwn(messages []*request) {
 	router := e.member.Router
 	others := router.Siblings()
-	if messages[0].kind == publications {
+	if messages[0].kind == publications || router.View().SharesShardChannels() {
 		others = append(others, router.OtherGroups()...)
 	}
 	if len(others) > 0 {

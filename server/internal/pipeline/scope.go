@@ -10,10 +10,10 @@ import (
 	"diskv/server/internal/command"
 )
 
-// A server cannot tell a cluster client, which sends KEYS to every group, from a plain one, which sends it
-// once. So the setting keyspace-scope decides, except for the connections that are known to ask every group.
+// A server cannot tell a cluster client, which sends KEYS to every master, from a plain one, which sends it once. So a cluster
+// that forwards covers all groups, and shows one master in its slot map. Only our own clients are known to ask every group.
 
-const errAllKeysInTransaction = "ERR a transaction or a session's operation covers the keys of one group, and keyspace-scope is cluster: send this command alone"
+const errAllKeysInTransaction = "ERR a transaction or a session's operation covers the keys of one group, and this cluster forwards: send this command alone"
 
 // spansGroups reports whether a request must cover the keys of all groups. Pollers call it, so it must not block.
 func (e *executor) spansGroups(req *command.Request) bool {
@@ -87,7 +87,7 @@ func (e *executor) mayMissShards(req *command.Request) bool {
 
 // errFlushDuringMove invites no retry, because the client's slot map would then be outdated.
 const errFlushDuringMove = "ERR shards of this group are moving, and their keys would survive a flush of each group: " +
-	"other groups may have flushed; repeat it when diskvctl status shows no move, or set keyspace-scope to cluster, flush, and set it back"
+	"other groups may have flushed; repeat it when diskvctl status shows no move"
 
 // executeBesideMoves executes a request for which mayMissShards holds.
 func (e *executor) executeBesideMoves(req *command.Request) {

@@ -22,6 +22,7 @@ type keeper struct {
 	atLevel     atomic.Bool   // the group has the feature level at which messages have IDs
 	recovers    atomic.Bool   // it has that of [Recovery]
 	sharded     atomic.Bool   // no sharded group resumes subscribers
+	keepsShards atomic.Bool   // its shard messages reach no other group
 	keeps       atomic.Bool   // it keeps messages now
 	asks        atomic.Bool   // it has asked the other members for that within the last tick or two
 	watches     atomic.Bool   // the ring has caught up with the other members, so each further loss concerns the subscribers

@@ -78,6 +78,9 @@ func (l *Listener) followGroup(r *replica.Replica) {
 	if sharded := node.StoreOf(r).Sharded(); sharded != k.sharded.Load() {
 		k.sharded.Store(sharded)
 	}
+	if keeps := k.sharded.Load() && !sharesShardChannels(node.StoreOf(r)); keeps != k.keepsShards.Load() {
+		k.keepsShards.Store(keeps)
+	}
 	if incarnation := uint64(r.Identity().Cluster); incarnation != k.incarnation.Load() {
 		k.incarnation.Store(incarnation)
 	}
@@ -117,7 +120,7 @@ func (l *Listener) fresh() bool { return !l.starting && paxos.Slot(l.store.Slot(
 // the leader that proposed the command tells the other groups.
 func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	id := l.name(p)
-	crosses := p.Scope == kv.ToCluster && l.store.Sharded() || p.Scope == kv.ToGroup && l.store.ClusterScope()
+	crosses := l.crosses(p.Scope)
 	var crossing resume.Label
 	if crosses && id.Source == resume.Log && r.Level() >= release.RecoveredMessages {
 		crossing = resume.Label{ID: resume.ID{Source: resume.LogOf(uint64(r.Identity().Cluster)), Seq: id.Seq}, After: l.crossed.Seq}
@@ -140,6 +143,24 @@ func (l *Listener) publish(r *replica.Replica, p kv.Publication) {
 	if proposed && crosses {
 		l.broker.outgoing.post(p, resume.ID{}, crossing)
 	}
+}
+
+// crosses reports whether the messages of a scope go to the other groups.
+func (l *Listener) crosses(scope kv.Scope) bool {
+	switch scope {
+	case kv.ToGroup:
+		return l.store.ClusterScope()
+	case kv.ToShard:
+		return sharesShardChannels(l.store)
+	case kv.ToCluster:
+	}
+	return l.store.Sharded()
+}
+
+// sharesShardChannels reports whether all groups get each shard message.
+func sharesShardChannels(store *kv.Store) bool {
+	forwards, ofCluster := store.ClusterForward()
+	return forwards && ofCluster
 }
 
 // skip leaves out a message from the time in which the member was away.

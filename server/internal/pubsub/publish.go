@@ -44,7 +44,7 @@ func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (Outcome, resum
 	var label resume.Label
 	if k.atLevel.Load() {
 		source := k.ring.Own().Source
-		if p.Scope == kv.ToShard && k.sharded.Load() {
+		if p.Scope == kv.ToShard && k.keepsShards.Load() {
 			source = source.WithinGroup()
 		}
 		label = resume.Label{ID: k.ring.Next(source), Turn: turn}

@@ -43,6 +43,14 @@ type Request struct {
 // maxCopies limits the concurrent full copies, because each takes a processor.
 const maxCopies = 8
 
+// errOneGroup is for a replica that would take the keys of one group for all that the member's clients see.
+var errOneGroup = errors.New("this member forwards to other groups, whose keys a copy would lack: use diskvctl backup, or copy each group after diskvctl option set forward no")
+
+// missesGroups reports whether a replica would get that. One that wants no keys, such as diskvctl changes, has no copy.
+func (h *Hub) missesGroups(w *Replconf) bool {
+	return !w.copy.WithoutKeys && h.router.View().ForwardsToGroups()
+}
+
 // later returns a refusal after which a replica of Redis keeps its position, and asks again.
 func later(reason error) string { return "NOMASTERLINK " + reason.Error() + "; try again" }
 
@@ -60,6 +68,9 @@ func (r Request) lasting(reason string) string {
 func (h *Hub) Attach(c Conn, w Replconf, req Request) (l *Link, refusal string) {
 	if !req.Partial && w.knowsIDs && w.port != 0 { // a fallback after an error such as NOPERM
 		return nil, "ERR a replica that knows PSYNC would have no offset after SYNC: fix the error of its PSYNC"
+	}
+	if h.missesGroups(&w) {
+		return nil, req.lasting(errOneGroup.Error())
 	}
 	refusal = h.catchUp(c, &w)
 	if refusal != "" {

@@ -92,6 +92,9 @@ func (h *Hub) EndRound(r *replica.Replica, now time.Duration) {
 		h.Messages.follow(node.StoreOf(r))
 	}
 	for _, l := range h.all() {
+		if h.missesGroups(&l.replconf) {
+			l.end(errOneGroup)
+		}
 		if l.backlog != nil {
 			l.follow(node.StoreOf(r).Feed(), now)
 		}

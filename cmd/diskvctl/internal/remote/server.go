@@ -107,10 +107,10 @@ func (s *Server) connect(n *node) (err error) {
 	n.run, n.conn.diskv = fields["run_id"], fields["diskv_version"] != ""
 	if n.conn.diskv {
 		n.run = ""
-		// So that the member does not take this tool for a cluster client. The next command notices a broken connection.
+		// So that a cluster that forwards shows all its groups. The next command notices a broken connection.
 		_, _ = n.conn.ask("CLIENT", "SETINFO", "LIB-NAME", "diskvctl")
 	}
-	if n.conn.diskv && s.owner != nil { // SCAN must cover one group, whatever keyspace-scope is
+	if n.conn.diskv && s.owner != nil { // SCAN must cover one group, also in a cluster that forwards
 		if _, err := n.conn.ask("DISKV.ROUTES", "IDENTITY"); errors.As(err, new(linkError)) {
 			n.disconnect()
 			return err

@@ -153,11 +153,24 @@ func (c *cluster) throughput(ctx context.Context) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	size, err := ask(leader, "DBSIZE")
+	size, err := keysOfGroup(leader)
 	if err == nil && size.Int != int64(c.keys) {
 		err = fmt.Errorf("%d of %d keys have arrived", size.Int, c.keys)
 	}
 	return float64(c.keys) * movedValueBytes / (1 << 20) / took, errors.Join(err, c.settle())
+}
+
+// keysOfGroup returns the DBSIZE of one group, although its cluster forwards.
+func keysOfGroup(addr string) (resp.Value, error) {
+	c, err := process.Dial(addr)
+	if err != nil {
+		return resp.Value{}, err
+	}
+	defer c.Close()
+	if _, err := c.Do("DISKV.ROUTES", "IDENTITY"); err != nil {
+		return resp.Value{}, err
+	}
+	return c.Do("DBSIZE")
 }
 
 func (d shardData) besideBaseline(ctx context.Context, b *bench) (*bulkResults, error) {

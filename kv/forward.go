@@ -1,0 +1,57 @@
+package kv
+
+import (
+	"diskv/internal/release"
+	"diskv/kv/internal/setup"
+)
+
+// A store executes a command on all keys, such as KEYS, for its own shards. In a cluster that forwards, a member combines
+// the replies of all groups. A script cannot, so the store refuses it such a command, and must know whether the cluster forwards.
+// The setting keyspace-scope holds that, and travels between the groups like any other. Below [release.ClusterForward] the
+// option forward of each group is apart from it.
+
+// scopeSetting is the name of that setting.
+const scopeSetting = "keyspace-scope"
+
+// scopeCluster is its value in a cluster that forwards.
+const scopeCluster = 1
+
+// ClusterScope reports whether commands on all keys and keyspace events cover all groups of a cluster.
+func (s *Store) ClusterScope() bool {
+	return s.Sharded() && s.setup.settings.KeyspaceScope == scopeCluster
+}
+
+// ClusterForward returns the option forward of the group's cluster. Unless ok, the group follows its own option.
+func (s *Store) ClusterForward() (forwards, ok bool) {
+	return s.ClusterScope(), s.shards.Config() != nil && s.has(release.ClusterForward)
+}
+
+// ForwardCommand returns the command that sets the option forward of a cluster, or of the one that the group will begin.
+func ForwardCommand(forwards bool) *Command {
+	scope := "group"
+	if forwards {
+		scope = "cluster"
+	}
+	return &Command{User: Member, Args: [][]byte{[]byte("DISKV.SETTINGS"), []byte(scopeSetting), []byte(scope)}}
+}
+
+// shareForward enters the option of a group with shards into the ledger, so that it overrides the flag of each group that joins.
+// The entry has the earliest date: it must not undo an operator's change that this group has yet to learn.
+func (s *Store) shareForward() {
+	if _, ofCluster := s.ClusterForward(); !ofCluster {
+		return
+	}
+	if _, entered := s.setup.ledger.Find(setup.Setting, scopeSetting); entered || !s.shards.HoldsShards() {
+		return
+	}
+	scope := groupSettingNamed(scopeSetting).Format(s.setup.settings.KeyspaceScope)
+	s.setup.ledger.Add([]setup.Change{{Kind: setup.Setting, Name: scopeSetting, Value: scope, Date: 1, Group: s.shards.Group()}})
+}
+
+// errAllKeysInScript returns the refusal of a command on all keys in a script.
+func errAllKeysInScript(level release.Level) string {
+	if level < release.ClusterForward {
+		return "ERR a script sees only the keys of one group, and keyspace-scope is cluster: send this command outside the script"
+	}
+	return "ERR a script sees only the keys of one group, and this cluster forwards: send this command outside the script"
+}
