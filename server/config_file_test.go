@@ -126,7 +126,7 @@ func TestACLFile(t *testing.T) {
 	})
 }
 
-func TestEmptyACLFileDeletesNobody(t *testing.T) {
+func TestDeletingTheLastUserLineDeletesTheUser(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "users.acl")
@@ -144,13 +144,17 @@ func TestEmptyACLFileDeletesNobody(t *testing.T) {
 		require.Equal(t, all, g.dial(0).do("ACL USERS"))
 		g.awaitLog(0, "user=bob")
 
-		c := restart("# generated\n")
-		g.awaitLog(0, `users="ada bob"`)
-		require.Contains(t, c.do("ACL LOAD"), "names no user")
-		require.Equal(t, all, c.do("ACL USERS"))
-
-		require.Equal(t, `["ada" "default"]`, restart("user ada on >a +ping").do("ACL USERS"))
+		require.Equal(t, `["default"]`, restart("# generated\n").do("ACL USERS"))
 		g.awaitLog(0, `deleted a user of the group" group=1 member=0 user=bob`)
+
+		c := restart("user ada on >a +ping")
+		require.Equal(t, `["ada" "default"]`, c.do("ACL USERS"))
+		write("")
+		require.Equal(t, []string{"OK", `["default"]`}, c.pipeline("ACL LOAD", "ACL USERS"))
+
+		require.Equal(t, all, restart("user ada on >a +ping\nuser bob on >b +ping").do("ACL USERS"))
+		g.opts[0].ACLFile = ""
+		require.Equal(t, `["default"]`, restart("").do("ACL USERS"), "the file has gone with its last user")
 	})
 }
 

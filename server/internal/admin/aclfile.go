@@ -83,9 +83,6 @@ func (s *Service) LoadUsers(c Conn, users *acl.Users) {
 	if err == nil {
 		definitions, err = s.file.define(lines, s.Host.AllChannels())
 	}
-	if err == nil && len(definitions) == 0 && len(users.All()) > 1 {
-		err = fmt.Errorf("%s names no user, and an empty file deletes nobody: put the users back, or send ACL DELUSER", s.opts.ACLFile)
-	}
 	if err != nil {
 		c.Fail("ERR " + err.Error() + ". No user has changed")
 		return

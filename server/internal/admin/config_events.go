@@ -2,28 +2,11 @@ package admin
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-
-	"diskv/internal/redis/acl"
 )
 
 // The files of one member change the whole group, and a failed deployment can damage them. So the
-// member names each change that they cause, and files without any user delete nobody.
-
-// namesUsers reports whether the member's files define a user.
-func (f *File) namesUsers() bool {
-	return slices.ContainsFunc(f.shared, func(e entry) bool { return e.setting == nil })
-}
-
-// warnOfSpared names the users that have left the files together with all others.
-func (s *Service) warnOfSpared(users *acl.Users) {
-	spared := slices.DeleteFunc(slices.Clone(s.note.spared), func(name string) bool { return users.Named(name) == nil })
-	if len(spared) > 0 {
-		s.Node.Logger().Warn("the files of this member name no user any more, so they delete nobody: put the users back, or send ACL DELUSER",
-			"users", strings.Join(spared, " "))
-	}
-}
+// member names each change that they cause.
 
 // reportChanges logs the entries that have changed the group, and adds an event to the status page. That
 // page may be public, so it only counts the users.

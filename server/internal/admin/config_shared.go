@@ -54,7 +54,6 @@ const standaloneReplies = "standalone-replies"
 type note struct {
 	mu       sync.Mutex
 	digests  map[string]string     // by key
-	spared   []string              // noted users that files without any user do not delete
 	pending  atomicptr.To[[]entry] // not yet applied; nil: none
 	ignored  atomicptr.To[ignoredLines]
 	sharedAt atomic.Int64 // uptime at which they were applied; 0: there were none
@@ -81,11 +80,12 @@ func (f *File) settingEntries() (all []entry) {
 	return all
 }
 
-// readNote finds the entries that the group has yet to get. A start without a file changes nothing.
+// readNote finds the entries that the group has yet to get. A start without a file changes no setting. It does delete
+// the noted users, because a deployment may drop the file together with its last line.
 func (s *Service) readNote() {
 	n := &s.note
 	n.digests = make(map[string]string)
-	if s.opts.Shardmaster() || s.opts.ConfigFile == "" && s.opts.ACLFile == "" && len(s.opts.Directives) == 0 {
+	if s.opts.Shardmaster() {
 		return
 	}
 	content, err := vfs.ReadFile(s.disk(), s.notePath())
@@ -97,12 +97,10 @@ func (s *Service) readNote() {
 		n.digests[key] = digest
 	}
 	var pending []entry
+	hasFiles := s.opts.ConfigFile != "" || s.opts.ACLFile != "" || len(s.opts.Directives) > 0
 	for _, key := range anysort.Keys(n.digests) {
-		if name, isUser := strings.CutPrefix(key, userKey); isUser && !s.file.namesUsers() {
-			if name != acl.Default {
-				n.spared = append(n.spared, name)
-			}
-		} else if !slices.ContainsFunc(s.file.shared, func(e entry) bool { return e.key == key }) {
+		gone := !slices.ContainsFunc(s.file.shared, func(e entry) bool { return e.key == key })
+		if gone && (hasFiles || strings.HasPrefix(key, userKey)) {
 			pending = append(pending, removal(key))
 		}
 	}
@@ -164,7 +162,7 @@ func (s *Service) Foresee(users *acl.Users) *acl.Users {
 
 // Shares reports whether the member's files have or had entries for the group.
 func (s *Service) Shares() bool {
-	return len(s.file.shared) > 0 || len(s.note.spared) > 0 || s.Pending()
+	return len(s.file.shared) > 0 || s.Pending()
 }
 
 // Share sends the pending entries through the log, and warns of the other ones that differ from
@@ -207,7 +205,6 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 		n.sharedAt.Store(int64(s.Node.Uptime()))
 		atomicptr.Store(&n.pending, nil)
 	}
-	s.warnOfSpared(users())
 	var differing []string
 	for _, e := range s.file.shared {
 		if n.digests[e.key] == e.digest() && !s.holds(e, users()) {
