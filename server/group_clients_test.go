@@ -79,7 +79,7 @@ func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
 		covered := func() {
 			require.Eventually(t, func() bool { return len(clients[asked].listed("", "name")) == 2 }, patience, time.Millisecond)
 			require.Subset(t, want, clients[asked].listed("", "name"))
-			require.Equal(t, []string{"0", "0", "OK", "OK"}, clients[asked].pipeline("CLIENT KILL ID 999", "CLIENT UNBLOCK 999", "CLIENT PAUSE 0", "CLIENT UNPAUSE"))
+			require.Equal(t, []string{"0", "OK", "OK"}, clients[asked].pipeline("CLIENT UNBLOCK 999", "CLIENT PAUSE 0", "CLIENT UNPAUSE"))
 			require.Equal(t, []string{"OK", "RESET"}, clients[asked].pipeline("MONITOR", "RESET"))
 			require.Equal(t, "OK", clients[asked].do("CLIENT SETNAME "+want[0]))
 		}
@@ -87,6 +87,38 @@ func TestFailedMembersDoNotFailClientCommands(t *testing.T) {
 		silent := rawListener(t, strings.TrimPrefix(g.opts[other].Listen, "unix:")) // it never accepts
 		defer silent.Close()
 		covered()
+	})
+}
+
+func TestClientKillNamesTheMemberThatItMisses(t *testing.T) {
+	bubble.Parallel(t)
+	bubble.Test(t, func(t *testing.T) {
+		g := steadyGroup(t, 3, forwarding)
+		leader, down := g.leader(), g.follower()
+		c, up := g.dial(leader), 3-leader-down
+		g.stop(down)
+		missed := func(closed int) string {
+			return fmt.Sprintf("-ERR CLIENT KILL has closed %d connections, but others may stay open at %s,", closed, g.opts[down].Listen)
+		}
+		for kill, want := range map[string]string{
+			"ID %id": "1", "ID %id USER default": "1", "ADDR %addr": "1", "%addr": "OK",
+			"NAME victim": missed(1), "ID %id 999999": missed(1),
+		} {
+			for _, at := range []int{leader, up} {
+				if at == leader && strings.Contains(kill, "%addr") { // all clients of a unix socket have one address
+					continue
+				}
+				victim := g.dial(at)
+				require.Equal(t, "OK", victim.do("CLIENT SETNAME victim"))
+				names := strings.NewReplacer("%id", victim.do("CLIENT ID"), "%addr", clientField(t, victim.text("CLIENT INFO"), "addr"))
+				reply := c.do("CLIENT KILL " + names.Replace(kill))
+				require.True(t, strings.HasPrefix(reply, want), "%s: %s", kill, reply)
+				victim.requireClosed()
+			}
+		}
+		for _, kill := range []string{"ID 999999", "1.2.3.4:5", "ADDR 1.2.3.4:5"} {
+			require.Contains(t, c.do("CLIENT KILL "+kill), missed(0))
+		}
 	})
 }
 
@@ -106,7 +138,7 @@ func TestOtherMembersCheckTheUserOfAClientCommand(t *testing.T) {
 
 		g.stall(f)
 		require.Equal(t, "OK", root.do("ACL SETUSER ops -@dangerous"))
-		require.Equal(t, "0", ops.do(kill), "its own member has not learned of the edit")
+		require.Contains(t, ops.do(kill), "closed 0 connections, but others may stay open", "its own member has not learned of the edit")
 		require.NotContains(t, ops.text("CLIENT LIST"), "name=root")
 		require.Equal(t, "PONG", root.do("PING"))
 	})

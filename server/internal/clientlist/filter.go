@@ -15,17 +15,26 @@ type condition func(o *Info) bool
 
 // Filter holds the conditions of a command by their options. A repeated option replaces
 // the earlier one, except that ids add up.
-type Filter map[string]condition
+type Filter struct {
+	conditions map[string]condition
+	ids        map[uint64]bool // of the option ID
+}
 
 // Includes reports whether a connection passes all conditions.
 func (f Filter) Includes(o *Info) bool {
-	for _, holds := range f {
+	for _, holds := range f.conditions {
 		if !holds(o) {
 			return false
 		}
 	}
 	return true
 }
+
+// HasAllIDs reports whether the filter has ids, and as many connections have passed it.
+func (f Filter) HasAllIDs(passed int64) bool { return len(f.ids) > 0 && passed >= int64(len(f.ids)) }
+
+// HasAddress reports whether the filter names the address of a client, and a connection has passed it.
+func (f Filter) HasAddress(passed int64) bool { return f.conditions["ADDR"] != nil && passed > 0 }
 
 // filterOption is an option with one value. parse gets the option as errors name it.
 type filterOption struct {
@@ -59,8 +68,8 @@ type Asker struct {
 
 // Parse reads the options of a command. It returns the refusal of the first wrong one.
 func Parse(c *Asker, args [][]byte) (_ Filter, refusal string) {
-	f := Filter{}
-	ids := map[string]map[uint64]bool{"ID": {}, "NOT-ID": {}}
+	f := Filter{conditions: map[string]condition{}, ids: map[uint64]bool{}}
+	ids := map[string]map[uint64]bool{"ID": f.ids, "NOT-ID": {}}
 	for len(args) > 0 {
 		option := strings.ToUpper(string(args[0][:min(len(args[0]), 32)]))
 		name, negated := strings.CutPrefix(option, "NOT-")
@@ -77,9 +86,9 @@ func Parse(c *Asker, args [][]byte) (_ Filter, refusal string) {
 			args = args[2:]
 		}
 		if refusal != "" {
-			return nil, refusal
+			return Filter{}, refusal
 		}
-		f[option] = func(o *Info) bool { return holds(o) != negated }
+		f.conditions[option] = func(o *Info) bool { return holds(o) != negated }
 	}
 	return f, ""
 }

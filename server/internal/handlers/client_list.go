@@ -1,12 +1,14 @@
 package handlers
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/paxos"
 	"diskv/server/internal/clientlist"
 	"diskv/server/internal/command"
 )
@@ -65,12 +67,15 @@ func clientKill(c *Client, args [][]byte) {
 		}
 	}
 	awaitEnd(killed)
-	if oneID := len(args) == 4 && filter["ID"] != nil; n == 0 || !oneID {
-		for _, reply := range askOthers(c, args) {
-			n += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
-		}
+	var failure string
+	if !filter.HasAllIDs(n) {
+		var more int64
+		more, failure = killAtOthers(c, args)
+		n += more
 	}
 	switch {
+	case failure != "" && !filter.HasAllIDs(n) && !filter.HasAddress(n):
+		c.fail(fmt.Sprintf("ERR CLIENT KILL has closed %d connections, but others may stay open %s", n, failure))
 	case !old:
 		c.integer(n)
 	case n == 0:
@@ -78,6 +83,30 @@ func clientKill(c *Client, args [][]byte) {
 	default:
 		c.ok()
 	}
+}
+
+// killAtOthers passes CLIENT KILL on to the other members, and counts the connections that they close. An operator who
+// has revoked a password relies on the reply, so failure tells where the command has had no effect, and what to do.
+func killAtOthers(c *Client, args [][]byte) (closed int64, failure string) {
+	router := c.member.Router
+	if !router.View().Plain() || !c.session.HasGroup() {
+		return 0, ""
+	}
+	missing := router.Siblings()
+	if len(missing) > 0 && !c.session.MayAskGroup() {
+		return 0, "at the other members, because no leader has confirmed this login: repeat the command when the group has a leader"
+	}
+	for id, reply := range askOthers(c, args) {
+		foundNobody := reply.Err() != nil && strings.HasPrefix(string(reply.Str), "ERR No such ") // client, or user
+		if reply.Kind == resp.KindInt || reply.Kind == resp.KindSimple || foundNobody {
+			closed += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
+			missing = slices.DeleteFunc(missing, func(addr string) bool { return addr == router.PeerAddr(paxos.ReplicaID(id)) })
+		}
+	}
+	if len(missing) > 0 {
+		failure = "at " + strings.Join(missing, ", ") + ", which has not confirmed it: see diskvctl status, and repeat the command when all members are up"
+	}
+	return closed, failure
 }
 
 // parseFilter reads the filter of a command, or answers with an error.

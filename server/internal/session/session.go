@@ -163,8 +163,11 @@ func (s *Session) Greets(cmd *command.Command) bool {
 
 // MayAskGroup reports whether commands of this client may reach the clients of other members.
 // An unconfirmed login reaches only this member.
-func (s *Session) MayAskGroup() bool {
-	return !s.Forwarded && !s.Sentinel && s.realm.Options.Joinable() && !s.realm.Options.Shardmaster() && s.settle() == nil
+func (s *Session) MayAskGroup() bool { return s.HasGroup() && s.settle() == nil }
+
+// HasGroup reports whether the client's commands about connections concern the other members too.
+func (s *Session) HasGroup() bool {
+	return !s.Forwarded && !s.Sentinel && s.realm.Options.Joinable() && !s.realm.Options.Shardmaster()
 }
 
 // ShowAsProxy tells other goroutines that the connection is that of a proxy.
