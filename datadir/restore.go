@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"diskv/datadir/internal/valuefile"
 	"diskv/internal/record"
+	"diskv/internal/sys/quarantine"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
@@ -131,12 +133,8 @@ func (d *Dir) Install(g *Genesis, index int) error {
 	if g.err != nil {
 		return g.err
 	}
-	earlier, _ := d.fs.ReadDir(d.quarantinePath()) // most directories have none
-	for _, e := range earlier {
-		b, _ := vfs.ReadFile(d.fs, filepath.Join(d.quarantinePath(), e.Name(), "IDENTITY"))
-		if id, err := replica.DecodeIdentity(b); err == nil && id.Cluster == g.Cluster() {
-			return ErrInstalled
-		}
+	if _, left := LeftAt(d.fs, d.o.Path, g.Cluster()); left {
+		return ErrInstalled
 	}
 	return d.install(g.header, g.service, index, func() error {
 		err := g.writeSnapshot(d.values.Folder)
@@ -147,6 +145,23 @@ func (d *Dir) Install(g *Genesis, index int) error {
 		p.Cluster, p.Index = g.Cluster(), index
 		return d.storePlace(&p)
 	})
+}
+
+// LeftAt returns the time at which a restore or a recovery has taken a directory from a group, if one has.
+func LeftAt(fsys vfs.FS, path string, cluster paxos.ClusterID) (at time.Time, left bool) {
+	aside := newDir(Options{Path: path}).quarantinePath()
+	earlier, _ := fsys.ReadDir(aside) // most directories have none
+	for _, e := range earlier {
+		b, _ := vfs.ReadFile(fsys, filepath.Join(aside, e.Name(), "IDENTITY"))
+		if id, err := replica.DecodeIdentity(b); err != nil || id.Cluster != cluster {
+			continue
+		}
+		if note, err := fsys.Stat(filepath.Join(aside, e.Name(), quarantine.WhyFile)); err == nil {
+			at = note.ModTime()
+		}
+		return at, true
+	}
+	return at, false
 }
 
 // Members returns the number of voters of the group in which the hard state of a snapshot was written.

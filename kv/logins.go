@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
+	"diskv/kv/internal/image"
 	"diskv/kv/internal/setup"
 )
 
@@ -22,6 +23,18 @@ type Logins struct {
 
 // Logins returns the present users. They do not keep the store alive.
 func (s *Store) Logins() Logins { return Logins{s.setup.users, s.setup.ledger} }
+
+// Edited reports whether anybody has ever changed the users.
+func (l Logins) Edited() bool { return l.users.Version != 0 }
+
+// Default returns the default user, and the rank of its last change in a cluster. A later change has a higher rank.
+func (l Logins) Default() (_ *acl.User, rank [3]int64) {
+	c, _ := l.ledger.Find(setup.User, acl.Default)
+	return l.users.Named(acl.Default), [3]int64{c.Revoked, c.Date, int64(c.Group)}
+}
+
+// IsUsersRecord reports whether a record of an image has the users. Only an image with [Logins.Edited] has one.
+func IsUsersRecord(record []byte) bool { return len(record) > 0 && record[0] == image.Users }
 
 // UserChange tells how a user differs between two moments.
 type UserChange struct {

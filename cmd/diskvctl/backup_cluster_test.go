@@ -105,7 +105,7 @@ func restoreSecured(t *testing.T, location string, number archive.MarkNumber) *s
 	require.NoError(t, err)
 	t.Log("shards are moving:", slices.ContainsFunc(m, func(p mark.Position) bool { return p.Awaiting }))
 	c := newSecured(t, "")
-	args := []string{"restore", "--json", "--from", location, "--at", fmt.Sprint(int64(number)), "--index=0"}
+	args := []string{"restore", "--json", "--from", location, "--at", fmt.Sprint(int64(number)), "--index=0", "--old-users"} // a single backup lacks the present ones
 	for _, p := range m[1:] {
 		args = append(args, fmt.Sprintf("--addresses=%d=%s", p.ID, c.groups[p.ID].Addrs[0]))
 	}

@@ -138,7 +138,8 @@ func TestRestoreKeepsTheNewestKeyThatItCanRead(t *testing.T) {
 		location := t.TempDir()
 		oldFile, oldKey := newBackupKey(t)
 		file, key := newBackupKey(t)
-		do := at(t, inproc.Start(t, 1).Addrs...)
+		g := inproc.Start(t, 1)
+		do := at(t, g.Addrs...)
 		var slots []string
 		for _, public := range []string{"", oldKey, key} {
 			succeeds(t, do("option", "set", "backup-public-key", public))
@@ -156,8 +157,15 @@ func TestRestoreKeepsTheNewestKeyThatItCanRead(t *testing.T) {
 		for i, want := range []string{"does NOT encrypt", oldKey} {
 			got := restore(slots[i])
 			require.Contains(t, strings.Join(got.Notes, "\n"), want)
-			require.Regexp(t, "brings back the users and passwords.*the private key is wrong", got.Kept.Warnings)
 		}
+
+		repeatable(t, g.Addrs[0], "ACL SETUSER shop on >leaked")
+		succeeds(t, do("option", "set", "backup-public-key", oldKey))
+		slot := fmt.Sprint(parse[backedUp](t, do("backup", "--json", "--to", location)).Slot)
+		succeeds(t, do("option", "set", "backup-public-key", key))
+		succeeds(t, do("backup", "--to", location))
+		got := do("restore", "--from", location, "--at", slot, "--index", "0", "--dir", t.TempDir(), "--private-key", oldFile)
+		require.Regexp(t, "could bring back revoked passwords.*the private key is wrong", got.stderr)
 	})
 }
 

@@ -147,7 +147,8 @@ func TestRestoreAcrossAConversion(t *testing.T) {
 			newMasters := inproc.New(t, 1, withSecret, func(o *server.Options) { o.Service, o.Group = paxos.ServiceShardmaster, 0 })
 			copied := inproc.New(t, 1, withSecret)
 			for id, member := range []*inproc.Group{newMasters, copied} {
-				got := ctl(t, "restore", "--from", from, "--index=0", "--dir", member.Options[0].Dir, "--group", fmt.Sprint(id), "--addresses", "1="+copied.Addrs[0])
+				got := ctl(t, "restore", "--from", from, "--index=0", "--dir", member.Options[0].Dir, "--group", fmt.Sprint(id), "--addresses", "1="+copied.Addrs[0],
+					fmt.Sprint("--old-users=", from == backup))
 				require.Equal(t, cli.ExitOK, got.status, got.stderr)
 			}
 			require.ErrorContains(t, copied.TryRun(0), "start it with --shardmasters", "the copy must not use those of the original")

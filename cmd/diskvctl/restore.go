@@ -52,7 +52,8 @@ func (a *app) restore() *cobra.Command {
 as the user of diskvd, and then start them all. Old data in DIR moves to DIR/quarantine.
 Run it with --check first, while the group still serves.
 
-The group keeps its present users, passwords and backup key, as far as the backup knows them.
+The group keeps its present users, passwords and backup key, from the archive or from the old data in DIR.
+If neither can tell them, as for a single backup and an empty DIR, give --users-at or --old-users.
 
 The new cluster id is a hash of the restored state and --label. Members with different
 states refuse each other, and so do members of the old group.
@@ -85,9 +86,6 @@ group and of the shardmasters, with its --group, and with equal --at, --addresse
 			if err != nil {
 				return err
 			}
-			for _, warning := range done.Kept.Warnings {
-				a.Warnf("%s", warning)
-			}
 			return a.Result(done, func() { a.printRestored(&r, done) })
 		},
 	}
@@ -114,6 +112,8 @@ type restoreSource struct {
 	moment  archive.Target
 	replay  func(archive.Progress) (*archive.State, error)
 	notes   []string
+	// superseded tells of a later history of the group, which may have revoked further passwords.
+	superseded error
 
 	// Only in a sharded cluster:
 	mark    archive.MarkNumber
@@ -148,22 +148,10 @@ func (r *restoreFlags) find(ctx context.Context, to archive.Target) (*restoreSou
 	h.SetScratch(r.dir)
 	replay := func(progress archive.Progress) (*archive.State, error) { return h.Replay(ctx, to, progress) }
 	source := &restoreSource{history: h, moment: to, replay: replay}
-	if later := laterHistory(ctx, r.from, h); later != "" && !r.oldUsers {
-		source.notes = []string{"the users and passwords are those at the end of this history, and " + later +
-			" has later writes: if that group has revoked a password, revoke it again after the start"}
+	if later := laterHistory(ctx, r.from, h); later != "" {
+		source.superseded = fmt.Errorf("%s has later writes", later)
 	}
 	return source, nil
-}
-
-// present reads the users and the backup key to keep. The newest state may be far larger than the moment, so a restore
-// does without it if memory gets short. It needs a given slot, from which other members have their users.
-func (s *restoreSource) present(ctx context.Context, usersAt paxos.Slot, progress archive.Progress) (*archive.Present, error) {
-	if usersAt != 0 {
-		return s.history.Present(ctx, s.moment, usersAt, progress)
-	}
-	ctx, end := memguard.Optional(ctx)
-	defer end()
-	return s.history.Present(ctx, s.moment, 0, progress)
 }
 
 // install fills the member's directory with the state of a source.
@@ -175,7 +163,7 @@ func (a *app) install(ctx context.Context, r *restoreFlags, source *restoreSourc
 	defer func() { _ = dir.Close() }()
 	draw, remove := a.Progress()
 	defer remove()
-	present, err := source.present(ctx, paxos.Slot(r.usersAt), draw)
+	present, err := source.present(ctx, r.dir, paxos.Slot(r.usersAt), draw)
 	if err != nil {
 		return nil, err
 	}
@@ -212,7 +200,7 @@ func (a *app) printRestored(r *restoreFlags, done *restored) {
 	} else if done.Members > 1 {
 		a.Printf("Every member must show this cluster; --at %d selects the same state. Then start them all.\n", done.Slot)
 	}
-	if done.Members > 1 {
+	if done.Members > 1 && done.Kept.Directory == "" {
 		a.Printf("If the archive still grows, give the other members of this group --users-at %d.\n", done.Kept.Slot)
 	}
 }

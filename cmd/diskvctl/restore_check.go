@@ -52,6 +52,9 @@ func (a *app) checkRestore(ctx context.Context, r *restoreFlags, source *restore
 	if members := cmp.Or(r.members, source.members, p.Members); r.index < 0 || r.index >= members {
 		return fmt.Errorf("--index %d: the restored group has members 0 to %d; --members changes their number", r.index, members-1)
 	}
+	if err := r.checkUsers(source, p); err != nil {
+		return err
+	}
 	needed, err := checkSpace(p, r.dir, free)
 	if err != nil {
 		return err

@@ -40,15 +40,19 @@ func TestRestoreKeepsThePresentUsers(t *testing.T) {
 		try := func(flags ...string) outcome {
 			return ctl(t, append([]string{"restore", "--from", location, "--at", moment, "--index", "0", "--dir", t.TempDir()}, flags...)...)
 		}
-		require.Regexp(t, `keeps the present users.* slot `+present+`\n.*--old-users.*\n  user "shop" has got other passwords\n(?s:.*)--users-at `+present, succeeds(t, try()))
+		for _, flags := range [][]string{nil, {"--check"}} {
+			fails(t, cli.ExitFailure, "--users-at "+present+" takes those of that slot, and --old-users", try(flags...))
+		}
+		require.Regexp(t, `keeps the present users.* slot `+present+`\n.*--old-users.*\n  user "shop" has got other passwords\n(?s:.*)--users-at `+present,
+			succeeds(t, try("--users-at", present)))
 		require.Contains(t, succeeds(t, try("--old-users")), "the OLD users and passwords")
-		first := parse[restored](t, try("--json"))
+		first := parse[restored](t, try("--json", "--users-at", present))
 		require.Equal(t, parse[restored](t, try("--json", "--users-at", moment)).Cluster, parse[restored](t, try("--json", "--old-users")).Cluster)
 		require.NotEqual(t, first.Cluster, parse[restored](t, try("--json", "--old-users")).Cluster)
 
 		c.expect("OK", "ACL", "SETUSER", "late", "on")
 		last := backUp()
-		require.NotEqual(t, first.Cluster, parse[restored](t, try("--json")).Cluster)
+		require.NotEqual(t, first.Cluster, parse[restored](t, try("--json", "--users-at", last)).Cluster)
 		fails(t, cli.ExitFailure, "--users-at 99999", try("--users-at", "99999"))
 		fails(t, cli.ExitFailure, "is before the restored slot", try("--at", last, "--users-at", moment))
 		for i := range g.Nodes {
@@ -68,14 +72,60 @@ func TestRestoreKeepsThePresentUsers(t *testing.T) {
 		dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "SET", "later", "v")
 		succeeds(t, do("backup", "--to", both))
 		earlier := filepath.Join(both, filepath.Base(first.Location))
-		require.Contains(t, succeeds(t, try("--from", earlier)), "revoke it again after the start")
-		require.NotContains(t, succeeds(t, try("--from", first.Location)), "revoke")
+		for from, superseded := range map[string]bool{earlier: true, first.Location: false} {
+			source, err := (&restoreFlags{from: from}).find(t.Context(), archive.Target{})
+			require.NoError(t, err)
+			require.Equal(t, superseded, source.superseded != nil)
+		}
 
 		damageNewestSnapshot(t, location)
-		got := try()
-		require.Contains(t, succeeds(t, got), "the OLD users and passwords")
-		require.Regexp(t, "warning: the restore brings back the users and passwords.* is damaged", got.stderr)
+		require.Regexp(t, "could bring back revoked passwords.* is damaged.*--users-at "+moment, try().stderr)
+		require.Contains(t, succeeds(t, try("--old-users")), "the OLD users and passwords")
 	})
+}
+
+func TestRestoreTakesLaterUsersFromTheOldDirectory(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		bubble.Test(t, func(t *testing.T) {
+			location := t.TempDir()
+			g := inproc.Start(t, size, withSecret, withForwarding)
+			operator := func() plainConn { return dialPlain(t, g.Addrs[0], clusterPassword) }
+			for _, user := range []string{"intern", "shop", "late"} {
+				operator().expect("OK", "ACL", "SETUSER", user, "on", ">leaked", "~*", "+@all")
+			}
+			operator().expect("OK", "SET", "k", "v")
+			succeeds(t, loggedIn(t, g.Addrs...)("backup", "--to", location))
+			restoreAs := func(label string, revoked ...string) {
+				g.AwaitEven()
+				succeeds(t, restoreInto(t, g, 0, location, "--check"))
+				for i := range g.Nodes {
+					g.Stop(i)
+				}
+				for i := range g.Nodes {
+					require.Equal(t, g.Options[i].Dir, parse[restored](t, restoreInto(t, g, i, location, "--label", label)).Kept.Directory)
+					g.Run(i)
+				}
+				g.AwaitReady()
+				dialPlain(t, g.Addrs[0], "shop", "fresh").expect("v", "GET", "k")
+				for _, user := range revoked {
+					require.Contains(t, dialPlain(t, g.Addrs[0]).do("AUTH", user, "leaked"), "WRONGPASS")
+				}
+			}
+			operator().expect("1", "ACL", "DELUSER", "intern")
+			operator().expect("OK", "ACL", "SETUSER", "shop", "resetpass", ">fresh")
+			operator().expect("OK", "FLUSHALL")
+			restoreAs("monday", "intern", "shop")
+
+			time.Sleep(time.Second)
+			operator().expect("OK", "ACL", "SETUSER", "late", "off") // in the restored group
+			restoreAs("tuesday", "intern", "shop", "late")
+
+			stranger := inproc.Start(t, 1, withSecret)
+			stranger.Stop(0)
+			fails(t, cli.ExitFailure, "--old-users", restoreInto(t, stranger, 0, location))
+		})
+	}
 }
 
 func TestRestoreDoesWithoutANewestStateThatDoesNotFit(t *testing.T) {
@@ -93,7 +143,7 @@ func TestRestoreDoesWithoutANewestStateThatDoesNotFit(t *testing.T) {
 		endedBy := func(cause error, usersAt paxos.Slot) (*archive.Present, error) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
-			return source.present(ctx, usersAt, func(_, _ int64) { cancel(cause) })
+			return source.present(ctx, r.dir, usersAt, func(_, _ int64) { cancel(cause) })
 		}
 		_, err = endedBy(context.Canceled, 0)
 		require.Error(t, err, "an interrupt")
@@ -104,10 +154,12 @@ func TestRestoreDoesWithoutANewestStateThatDoesNotFit(t *testing.T) {
 		require.NoError(t, err)
 		state, err := source.replay(nil)
 		require.NoError(t, err)
-		kept, err := state.Keep(present, false)
+		_, err = state.Keep(present, false)
+		require.Regexp(t, "could bring back revoked passwords.*not enough memory for the newest state.*--users-at", err)
+		kept, err := state.Keep(present, true)
 		require.NoError(t, err)
 		require.Equal(t, moment, kept.Slot)
-		require.Regexp(t, "brings back the users.*not enough memory for the newest state.*--users-at", kept.Warnings)
+		require.True(t, kept.OldUsers)
 	})
 }
 

@@ -31,6 +31,7 @@ func TestADamagedEndLeavesTheUsersBeforeIt(t *testing.T) {
 		preview, err := r.outline().Preview(t.Context(), Target{Slot: moment}, 0, nil)
 		require.NoError(t, err)
 		require.EqualValues(t, 9, preview.UsersSlot)
-		require.Len(t, preview.Warnings, 1)
+		require.Error(t, preview.Doubt)
+		require.Error(t, p.Doubt)
 	}
 }

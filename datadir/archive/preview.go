@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/datadir"
+	"diskv/kv"
 	"diskv/paxos"
 )
 
@@ -22,7 +23,11 @@ type Preview struct {
 	SnapshotBytes, LogBytes int64
 	// UsersSlot is the slot from which the restore would take the users.
 	UsersSlot paxos.Slot
-	Warnings  []string
+	// Doubt is as in [Present].
+	Doubt error
+	// HasUsers means that a snapshot has users. A preview does not see those that only the log has.
+	HasUsers bool
+	Warnings []string
 }
 
 // Preview decrypts and checks each object that the restore of a moment needs. usersAt is the slot of [History.Present].
@@ -35,16 +40,20 @@ func (h *History) Preview(ctx context.Context, to Target, usersAt paxos.Slot, pr
 	if p.UsersSlot < p.Slot {
 		return nil, fmt.Errorf("--users-at %d is before the restored slot %d: give that slot or a later one", usersAt, p.Slot)
 	}
+	if usersAt == 0 {
+		p.Doubt = h.Outdated()
+	}
 	if p.UsersSlot == p.Slot {
 		return p, nil
 	}
-	_, err = h.preview(ctx, Target{Slot: p.UsersSlot}, progress)
+	present, err := h.preview(ctx, Target{Slot: p.UsersSlot}, progress)
 	sound, isSound := soundAfter(err, Target{Slot: p.Slot})
 	switch {
 	case err == nil:
+		p.HasUsers = present.HasUsers
 	case isSound && usersAt == 0:
 		p.UsersSlot = sound
-		p.Warnings = append(p.Warnings, lacksNewest)
+		p.Doubt = errLacksNewest
 	case usersAt != 0:
 		return nil, fmt.Errorf("--users-at %d: %w", usersAt, err)
 	case ctx.Err() != nil:
@@ -53,7 +62,7 @@ func (h *History) Preview(ctx context.Context, to Target, usersAt paxos.Slot, pr
 		return nil, usersUnread(err)
 	default:
 		p.UsersSlot = p.Slot
-		p.Warnings = append(p.Warnings, revival(err))
+		p.Doubt = err
 	}
 	return p, nil
 }
@@ -111,6 +120,7 @@ func (p *Preview) readSnapshot(ctx context.Context, h *History, base Object, m *
 			return err
 		}
 		p.SnapshotBytes += int64(len(record))
+		p.HasUsers = p.HasUsers || h.Service != paxos.ServiceShardmaster && kv.IsUsersRecord(record)
 	}
 }
 

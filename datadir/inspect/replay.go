@@ -30,6 +30,8 @@ type Target struct {
 	Accepted bool
 	// Snapshots are additional snapshot files from which Replay may start.
 	Snapshots []string
+	// interrupted, if not nil, ends the replay by returning an error.
+	interrupted func() error
 }
 
 // Replayed is the state of a group at a moment.
@@ -54,6 +56,8 @@ type Replayed struct {
 	state paxos.HardState
 	level release.Level
 	image stateImage
+	// machine has the state of the image.
+	machine replica.StateMachine
 	// logTime is that of the slot, in ns.
 	logTime int64
 }
@@ -146,6 +150,13 @@ func (d *Directory) bases(to Target) (all []snapshot.Info, broken, err error) {
 	return append(all, snapshot.Info{}), broken, nil
 }
 
+func (m *Target) interruption() error {
+	if m.interrupted == nil {
+		return nil
+	}
+	return m.interrupted()
+}
+
 // end reports whether the moment includes everything readable.
 func (m *Target) end() bool { return m.Slot == 0 && m.Time.IsZero() }
 
@@ -159,7 +170,7 @@ func (m *Target) excludes(slot uint64, date int64) bool {
 
 // replayFrom replays the log on a snapshot, or on an empty state.
 func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress) (*Replayed, error) {
-	machine, err := d.restore(base, progress)
+	machine, err := d.restore(base, progress, to.interruption)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", base.Path, errNoBase, err)
 	}
@@ -178,6 +189,9 @@ func (d *Directory) replayFrom(base snapshot.Info, to Target, progress Progress)
 		}
 		if p.done() {
 			return errStopScan
+		}
+		if err := to.interruption(); err != nil {
+			return err
 		}
 		if f.Type != wal.TypeData {
 			if h, err := paxos.DecodeHardState(f.Payload); err == nil {
@@ -291,6 +305,7 @@ func (d *Directory) covers(upTo uint64) string {
 func (r *Replayed) take(machine replica.StateMachine, slot uint64, logTime, wallOffset int64) {
 	r.Slot, r.logTime, r.Time = slot, logTime, time.Unix(0, logTime+wallOffset).UTC()
 	machine.SetWallOffset(wallOffset)
+	r.machine = machine
 	r.image = machine.Image().(stateImage)
 	if s, ok := machine.(datadir.Store); ok {
 		r.Keys, r.Sessions = s.Keys(), s.Sessions()
@@ -300,7 +315,7 @@ func (r *Replayed) take(machine replica.StateMachine, slot uint64, logTime, wall
 }
 
 // restore creates the state machine of the directory, empty or from a snapshot.
-func (d *Directory) restore(base snapshot.Info, progress Progress) (replica.StateMachine, error) {
+func (d *Directory) restore(base snapshot.Info, progress Progress, interruption func() error) (replica.StateMachine, error) {
 	if base.Path == "" {
 		return datadir.NewMachine(d.Identity.Service, uint64(d.Identity.Group)), nil
 	}
@@ -309,5 +324,5 @@ func (d *Directory) restore(base snapshot.Info, progress Progress) (replica.Stat
 		return nil, err
 	}
 	defer func() { _ = r.Close() }()
-	return d.load(r, progress)
+	return d.load(r, progress, interruption)
 }

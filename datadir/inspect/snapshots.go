@@ -194,12 +194,16 @@ func (d *Directory) checkHeader(info snapshot.Info) error {
 }
 
 // load restores a state machine from a snapshot with the checks of a starting diskvd.
-func (d *Directory) load(r *snapshot.Reader, progress Progress) (datadir.Machine, error) {
+func (d *Directory) load(r *snapshot.Reader, progress Progress, interruption func() error) (datadir.Machine, error) {
 	info, h := r.Info(), r.Header()
 	advance := progress.counter(int64(info.RawBytes))
 	grow := memneed.Step(int64(info.RawBytes))
 	var readErr error
 	m, err := datadir.NewWorkspace("", filepath.Dir(info.Path), d.snapshotPath()).RestoreMachine(d.Identity.Service, uint64(d.Identity.Group), func() (b []byte, _ error) {
+		readErr = interruption()
+		if readErr != nil {
+			return nil, readErr
+		}
 		b, readErr = r.Next()
 		grow(int64(len(b)))
 		advance(len(b))

@@ -182,7 +182,7 @@ func (c *Check) checkSnapshot(path string, slot uint64, newest bool, progress Pr
 		_, err := snapshot.Verify(vfs.OS, path)
 		return err
 	}
-	c.newest, err = c.dir.load(r, progress)
+	c.newest, err = c.dir.load(r, progress, new(Target).interruption)
 	return err
 }
 

@@ -81,7 +81,7 @@ func TestChartRunsAGroup(t *testing.T) {
 	require.NotContains(t, k.run(`exec 2>&1
 		kubectl scale statefulset diskv --replicas 0
 		helm get values diskv -o yaml |
-			helm template diskv packaging/helm -f - -s templates/restore.yaml --set "restore={--from=/backups}" | kubectl create -f -`), "PodSecurity")
+			helm template diskv packaging/helm -f - -s templates/restore.yaml --set "restore={--from=/backups,--old-users}" | kubectl create -f -`), "PodSecurity")
 	k.deletePods("diskv-{0,1,2}")
 	for i := range 3 {
 		k.run(k.jobCommand(fmt.Sprint("diskv-restore-", i)))

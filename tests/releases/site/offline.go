@@ -42,8 +42,12 @@ func (s Site) Offline(ctx context.Context, p process.Programs) (lines []string, 
 		if _, err := p.Run(ctx, "diskvctl backup verify"+s.KeyFlag(), location); err != nil {
 			return nil, err
 		}
+		var users string
+		if location == Backup { // a single backup cannot tell the present ones
+			users = " --old-users"
+		}
 		for i, flags := range s.restoreFlags() {
-			out, err := p.Run(ctx, "diskvctl restore --json --index 0"+flags+s.KeyFlag(), "--from", location, "--dir", filepath.Join(scratch, fmt.Sprint(location, i)))
+			out, err := p.Run(ctx, "diskvctl restore --json --index 0"+flags+users+s.KeyFlag(), "--from", location, "--dir", filepath.Join(scratch, fmt.Sprint(location, i)))
 			if err != nil {
 				return nil, err
 			}
