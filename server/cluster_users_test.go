@@ -36,7 +36,8 @@ func TestAClusterHasOneSetOfUsersAndSettings(t *testing.T) {
 		require.NotContains(t, one.do("CONFIG GET maxmemory"), "104857600")
 		require.Contains(t, one.do("DISKV.SETUP READ 1 0 0 0"), "-NOPERM only members")
 
-		first.password, second.password = "next", "next"
+		require.False(t, logsIn(c.masters, firstPassword))
+		first.password, second.password, c.masters.password = "next", "next", "next"
 		third := c.grow(1)
 		require.False(t, logsIn(third, firstPassword), "the file of a new group brings back no password")
 		require.True(t, logsIn(third, "hired pw"))

@@ -45,7 +45,7 @@ func TestSettingsOfTheFirstReleaseWorkAtItsLevel(t *testing.T) {
 				require.Len(t, shown.Elems, 2, "%s: %s", kind, name)
 				want := "OK"
 				if c == master && (name == "acl-pubsub-default" || name == "requirepass") { // release 0.1 refused them too
-					want = "-ERR a shardmaster has only the default user, with the password of --password-file"
+					want = "-ERR a shardmaster has only the default user, with the password of its cluster: send the command to a member of any group"
 				}
 				require.Equal(t, want, c.args("CONFIG", "SET", name, string(shown.Elems[1].Str)), "%s: %s", kind, name)
 			}

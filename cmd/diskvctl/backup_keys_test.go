@@ -189,9 +189,17 @@ func TestNoGroupOfAnEncryptedClusterStaysPlain(t *testing.T) {
 		emptied := inproc.StartSharded(t, masters, 3, 1)
 		retried(t, "the group has backup-public-key", at(t, emptied.Addrs...), "option", "set", "backup-public-key", "") // once it has the level of the cluster
 		require.Contains(t, do("shard", "join", "3", emptied.Addrs[0]).stderr, "in plain text")
-		succeeds(t, at(t, g.Addrs...)("option", "set", "backup-public-key", ""))
-		require.Contains(t, do("status").stdout, "option set backup-public-key "+key)
+
+		_, next := newBackupKey(t)
+		g.Stop(0)
+		require.Contains(t, do("option", "set", "backup-public-key", "").stderr, "but not yet in group 1")
+		g.Run(0)
+		g.AwaitReady()
+		time.Sleep(15 * time.Second) // only a command turns the encryption off
+		require.Contains(t, do("status").stdout, "encrypts its backups, but the shardmasters do not")
 		require.Contains(t, do("backup", "--to", t.TempDir()).stderr, "only some groups encrypt")
+		succeeds(t, at(t, g.Addrs...)("option", "set", "backup-public-key", next))
+		succeeds(t, do("backup", "--to", t.TempDir()))
 	})
 }
 

@@ -26,7 +26,7 @@ func (a *app) option() *cobra.Command {
 		Use: "option", Short: "Show or change the options that the members of a group share",
 		Long: `Show or change the options that the members of a group share. A group stores an option when
 its members agree on the flag. If all members restart with the same new value, it adopts that.
-In a sharded cluster, each group has its own options, except forward.`,
+In a sharded cluster, forward, the archive, its retention and the backup key hold in all groups.`,
 	},
 		&cobra.Command{
 			Use: "list", Short: "Print the options of a group", Args: cli.Arguments(0, 0), RunE: a.withGroup(a.listOptions),
@@ -34,7 +34,7 @@ In a sharded cluster, each group has its own options, except forward.`,
 		&cobra.Command{
 			Use: "set NAME VALUE", Short: "Change an option at all members, without a restart", Args: cli.Arguments(2, 2),
 			Long: `Change an option for the group at --addr. The value overrides the flags of its members, also after
-restarts. The other groups of a cluster keep their own options, except forward.
+restarts. In a sharded cluster, forward, the archive, its retention and the backup key change in all groups.
 
 Options:` + optionsHelp(),
 			Example: `  diskvctl option set archive s3://backups/diskv
@@ -103,9 +103,6 @@ func (a *app) setOption(ctx context.Context, best member, name, value string) er
 	}
 	if option == groupopt.BackupKey && value == "" {
 		a.Warnf("the key is empty, so new backups are not encrypted")
-	}
-	if known && option.OfShardmasters() && best.info["service"] != "plain" {
-		_, _ = fmt.Fprintf(cli.TextOnly(a.Err), "warning: a cluster can only be restored as a whole: give the shardmasters and all groups the same %s, and check diskvctl status\n", name)
 	}
 	return a.Result(groupOption{name, value, true}, func() { a.Printf("the group has %s %s\n", name, groupopt.Show(value)) })
 }

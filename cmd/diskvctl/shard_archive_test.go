@@ -5,11 +5,15 @@
 package main
 
 import (
+	"fmt"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -37,8 +41,118 @@ func TestNewGroupTakesTheArchiveOfItsCluster(t *testing.T) {
 		healthy(t, do)
 		succeeds(t, do("backup", "verify", location))
 
-		require.Contains(t, loggedIn(t, two.Addrs[0])("option", "set", "archive", "").stderr, "only be restored as a whole")
-		require.Contains(t, do("status").stdout, "next: group 2 has no archive")
+		succeeds(t, loggedIn(t, two.Addrs[0])("option", "set", "archive", ""))
+		for _, g := range []*inproc.Group{masters, one, two} {
+			require.Empty(t, optionOf(t, g, "archive"))
+		}
+	})
+}
+
+// optionOf returns an option at the first member of a group with a password.
+func optionOf(t *testing.T, g *inproc.Group, name string) string {
+	t.Helper()
+	all := parse[[]groupOption](t, loggedIn(t, g.Addrs[0])("option", "list", "--json"))
+	return all[slices.IndexFunc(all, func(o groupOption) bool { return o.Name == name })].Value
+}
+
+// startSecuredCluster returns three shardmasters and two joined groups, of three members and of one.
+func startSecuredCluster(t *testing.T) (masters, one, two *inproc.Group) {
+	t.Helper()
+	masters = inproc.StartShardmasters(t, 3, withSecret)
+	one, two = inproc.StartSharded(t, masters, 1, 3, withSecret), inproc.StartSharded(t, masters, 2, 1, withSecret)
+	succeeds(t, loggedIn(t, masters.Addrs...)(append([]string{"shard", "join", "1"}, one.Addrs...)...))
+	succeeds(t, loggedIn(t, masters.Addrs...)("shard", "join", "2", two.Addrs[0]))
+	return masters, one, two
+}
+
+func TestBackupOptionsHoldInTheWholeCluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters, one, two := startSecuredCluster(t)
+		groups := []*inproc.Group{masters, one, two}
+		for _, addr := range slices.Concat(masters.Addrs, one.Addrs[:2], two.Addrs) {
+			_, key := newBackupKey(t)
+			for name, value := range map[string]string{"archive": t.TempDir(), "backup-public-key": key, "archive-retention": fmt.Sprint(len(key), "h0m0s")} {
+				dialPlain(t, addr, clusterPassword).expect("OK", "DISKV.OPTION", name, value)
+				for _, g := range groups {
+					require.Equal(t, value, optionOf(t, g, name))
+				}
+			}
+		}
+
+		_, key := newBackupKey(t)
+		one.Stop(2)
+		two.Stop(0)
+		time.Sleep(5 * time.Second)
+		fails(t, cli.ExitFailure, "but not yet in group 2 (", loggedIn(t, one.Addrs[0])("option", "set", "backup-public-key", key))
+		require.Equal(t, key, optionOf(t, one, "backup-public-key"))
+		two.Run(0)
+		two.AwaitReady()
+		require.Eventually(t, func() bool { return optionOf(t, two, "backup-public-key") == key }, patience, time.Second)
+
+		for i := range masters.Nodes {
+			masters.Stop(i)
+		}
+		fails(t, cli.ExitFailure, "the shardmasters have not confirmed", loggedIn(t, two.Addrs[0])("option", "set", "backup-public-key", ""))
+		require.Equal(t, key, optionOf(t, two, "backup-public-key"))
+	})
+}
+
+func TestTheKeyOfAJoiningGroupBecomesThatOfAPlainTextCluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		_, key := newBackupKey(t)
+		masters, one, _ := startSecuredCluster(t)
+		three := inproc.StartSharded(t, masters, 3, 1, withSecret, func(o *server.Options) { o.BackupPublicKey = key })
+		succeeds(t, loggedIn(t, masters.Addrs...)("shard", "join", "3", three.Addrs[0]))
+		require.Eventually(t, func() bool { return optionOf(t, one, "backup-public-key") == key }, patience, time.Second)
+	})
+}
+
+func TestShardmastersTakeThePasswordOfTheCluster(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		masters, one, two := startSecuredCluster(t)
+		requireOnly := func(i int, password, revoked string) {
+			require.Contains(t, dialPlain(t, masters.Addrs[i], password).do("AUTH", revoked), "WRONGPASS")
+		}
+		file := filepath.Join(t.TempDir(), "password")
+		masters.Stop(2)
+		succeeds(t, loggedIn(t, one.Addrs...)("user", "rotate", "default", file, "--grace", "0s"))
+		rotated, err := cli.PasswordIn(file)
+		require.NoError(t, err)
+		requireOnly(0, rotated, clusterPassword)
+
+		t.Log("without the groups, they have it from their disks, or from each other")
+		for i := range one.Nodes {
+			one.Stop(i)
+		}
+		two.Stop(0)
+		masters.Stop(0)
+		masters.Stop(1)
+		masters.Run(1)
+		requireOnly(1, rotated, clusterPassword)
+		masters.Run(2)
+		requireOnly(2, rotated, clusterPassword)
+
+		t.Log("a revocation that a minority has is no success, and the others follow")
+		for i := range one.Nodes {
+			one.Run(i)
+		}
+		two.Run(0)
+		one.AwaitReady()
+		two.AwaitReady()
+		masters.Stop(1)
+		masters.Stop(2)
+		c := dialPlain(t, two.Addrs[0], rotated)
+		c.expect("0", "ACL", "DELUSER", "other")
+		require.Contains(t, c.do("CONFIG", "SET", "requirepass", "third"), "the old rights may still hold in the shardmaster group")
+		masters.Run(0)
+		require.Eventually(t, func() bool { return dialPlain(t, masters.Addrs[0]).do("AUTH", "third") == "OK" }, patience, time.Second)
+
+		masters.Run(1)
+		c.expect("OK", "ACL", "SETUSER", "default", "off")
+		require.Contains(t, dialPlain(t, masters.Addrs[1]).do("AUTH", "third"), "WRONGPASS")
 	})
 }
 
@@ -53,9 +167,12 @@ func TestJoinRefusesAGroupThatWouldEndTheBackups(t *testing.T) {
 		require.Contains(t, do("shard", "join", "1", g.Addrs[0]).stderr, "has turned the archive off")
 
 		succeeds(t, do("shard", "join", "1", g.Addrs[0], "--force"))
+		g.Stop(0) // before its next question for the archive of the cluster
 		time.Sleep(10 * time.Second)
 		require.Contains(t, do("backup", "verify", location).stderr, "no moment of the cluster can be restored, and group 1 has no history here")
 		require.Contains(t, do("backup", "verify", other).stderr, "but not their shardmasters")
+		g.Run(0)
+		require.Eventually(t, func() bool { return do("backup", "verify", location).stderr == "" }, patience, time.Second)
 	})
 }
 

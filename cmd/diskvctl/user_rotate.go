@@ -79,11 +79,7 @@ func (a *app) rotate(cmd *cobra.Command, r *rotated, step func(*rotation.Rotatio
 		if best.info["service"] == "shardmaster" {
 			return fmt.Errorf("%s is a shardmaster, which stores no users: give --addr a member of any group", best.address)
 		}
-		err := step(&rotation.Rotation{File: r.File, User: remoteUser{ctx, a, best.address, r.Name}})
-		if err == nil && r.Name == acl.Default && best.info["service"] == "sharded" {
-			a.Warnf("each shardmaster accepts only the password in its --password-file: copy %s there, and restart them one at a time", r.File)
-		}
-		return err
+		return step(&rotation.Rotation{File: r.File, User: remoteUser{ctx, a, best.address, r.Name}})
 	})(cmd, nil)
 }
 

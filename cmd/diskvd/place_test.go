@@ -297,7 +297,7 @@ func TestJoinerOfAnEncryptedGroupNeedsACertificate(t *testing.T) {
 	})
 }
 
-// Shardmasters store no users, so one without a password would be open.
+// A shardmaster without a password would be open until it has learned that of its cluster.
 func TestJoiningShardmasterNeedsThePassword(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

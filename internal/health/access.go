@@ -41,7 +41,7 @@ func (j *judge) passwordFiles() {
 		next = secretDiffers(members[0])
 	}
 	if members[0].Facts.Shardmaster {
-		next = "Restart the shardmasters one at a time, because they read that file only at their start."
+		next = "Put the present password of the cluster into the file."
 	}
 	j.findAtAll(members, passwordFileIgnored, "has"+what, "have"+what, next)
 }

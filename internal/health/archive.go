@@ -76,7 +76,8 @@ func (j *judge) clusterBackupKey(c *Cluster) {
 	switch wanted {
 	case own:
 	case "":
-		j.find(backupKeyDiffers, j.Name+" encrypts its backups, but the shardmasters do not", "Give the shardmasters and all groups the same backup-public-key.")
+		j.find(backupKeyDiffers, j.Name+" encrypts its backups, but the shardmasters do not", "Give the cluster one key:").Command =
+			j.ctl("option set %v %s", groupopt.BackupKey, input.ShellWord(own))
 	default:
 		f := j.find(backupKeyDiffers, j.Name+" does not encrypt its backups with the key of the shardmasters", "Give it that key:")
 		f.Command = j.ctl("option set %v %s", groupopt.BackupKey, input.ShellWord(wanted))

@@ -45,7 +45,7 @@ func (o *Options) checkAccess() error {
 	case slices.Contains(secrets, transport.Secret(o.Password)):
 		return errors.New("--cluster-secret-file: the secret must differ from the password, or a client could pose as a member")
 	case o.Password != "" || o.Service == paxos.ServicePlain:
-	case o.Shardmaster() || !o.Resumed() && !o.joining(): // a running group has its users, but shardmasters store none
+	case o.Shardmaster() || !o.Resumed() && !o.joining(): // a running group has its users, but a shardmaster must learn its password first
 		return errors.New("a sharded cluster with a secret needs --password-file at every member, because one open group would open the others")
 	}
 	return nil

@@ -119,6 +119,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv.background.Go(func() { srv.onCall.Run(srv.pool.Closed()) })
 	srv.background.Go(srv.handlers.WatchViews)
 	srv.background.Go(srv.watchUsers)
+	srv.background.Go(srv.users.RemindShardmasters)
 	srv.background.Go(srv.shareFiles)
 	return srv, nil
 }

@@ -12,7 +12,6 @@ import (
 
 	"diskv/internal/anysort"
 	"diskv/internal/atomicptr"
-	"diskv/internal/redis/resp"
 	"diskv/paxos"
 	"diskv/server/node"
 	"diskv/shard"
@@ -195,9 +194,4 @@ func readMasterInfo(from, info string) *masterAnswer {
 		a.Addresses = nil
 	}
 	return a
-}
-
-// AskShardmasters sends a question to any shardmaster of this cluster.
-func (rt *Router) AskShardmasters(ctx context.Context, args [][]byte) (resp.Value, error) {
-	return rt.queryLinks.ask(ctx, rt.Shardmasters(), args)
 }

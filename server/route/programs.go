@@ -203,8 +203,7 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 	return anysort.Keys(confirmed), nil
 }
 
-// urge has the leader of another group catch up, and returns that group's peers. It asks all
-// members at once, so that a silent one delays nothing.
+// urge has the leader of another group catch up, and returns that group's peers.
 func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers []shard.Group, ok bool) {
 	g.Servers = rt.reach(g)
 	if rt.silentGroups.has(g.ID) {
@@ -213,9 +212,22 @@ func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers
 		}
 	}
 	rt.silentGroups.remove(g.ID)
-	confirmed, replies := make(chan struct{}), make(chan resp.Value, len(g.Servers))
-	defer close(confirmed)
-	for _, addr := range g.Servers {
+	if v := rt.askLeaderAmong(ctx, g.Servers, args); v.Kind == resp.KindArray {
+		return readPeers(v), true
+	}
+	if ctx.Err() != nil {
+		rt.silentGroups.add(g.ID)
+	}
+	rt.node.Logger().Debug("a group has not confirmed a change, and copies it later", "group", g.ID, "command", string(args[0]))
+	return nil, false
+}
+
+// askLeaderAmong sends a command that followers refuse with TRYAGAIN, until it gets a success or ERR. It asks all members
+// at once, so that a silent one delays nothing. The reply is zero without such an answer.
+func (rt *Router) askLeaderAmong(ctx context.Context, members []string, args [][]byte) resp.Value {
+	answered, replies := make(chan struct{}), make(chan resp.Value, len(members))
+	defer close(answered)
+	for _, addr := range members {
 		go func() {
 			for {
 				v, err := rt.queryLinks.call(ctx, addr, args)
@@ -225,22 +237,18 @@ func (rt *Router) urge(ctx context.Context, g shard.Group, args [][]byte) (peers
 				}
 				select {
 				case <-time.After(catchUpPause):
-				case <-confirmed:
+				case <-answered:
 					return
 				}
 			}
 		}()
 	}
-	for range g.Servers {
-		if v := <-replies; v.Kind == resp.KindArray {
-			return readPeers(v), true
+	for range members {
+		if v := <-replies; v.Kind != 0 && (v.Err() == nil || verdict.CodeOf(v.Err()) == "ERR") {
+			return v
 		}
 	}
-	if ctx.Err() != nil {
-		rt.silentGroups.add(g.ID)
-	}
-	rt.node.Logger().Debug("a group has not confirmed a change, and copies it later", "group", g.ID, "command", string(args[0]))
-	return nil, false
+	return resp.Value{}
 }
 
 // anyAnswers reports whether one of some members answers at once. A group that is back may have caught up already, so

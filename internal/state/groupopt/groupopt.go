@@ -5,7 +5,7 @@
 // stores these options in its state ([Stored]), and a stored value overrides the flags of a member.
 // The leader learns the [Flags] of all voters, and a [Poll] decides when they change the stored value.
 //
-// Unlike the settings of CONFIG SET, these options never travel to the other groups of a cluster.
+// The groups of a cluster take the options with [Option.OfShardmasters] from the shardmasters.
 package groupopt
 
 import (

@@ -59,12 +59,16 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 		reply = errorValue(release.TooNew(edit.Option.String(), release.EncryptedBackups, v.Level))
 	case edit.Option == groupopt.Forward && ofCluster:
 		reply = s.setClusterForward(c, edit.Value == "yes")
+	case v.Joined() && edit.Option.OfShardmasters():
+		reply = s.setAtShardmasters(edit)
+	case v.Leading && s.opts.Shardmaster():
+		reply = s.setInCluster(edit)
 	case v.Leading:
 		reply = s.proposeOption(edit)
 	case !v.Known || c.FromMember():
 		reply = errorValue("TRYAGAIN the group elects a leader")
 	default:
-		reply = s.Router.QueryLeader(probePatience+s.opts.Replica.RequestTimeout, arguments("DISKV.OPTION", edit.Option.String(), edit.Value))
+		reply = s.Router.QueryLeader(s.optionPatience(), arguments("DISKV.OPTION", edit.Option.String(), edit.Value))
 	}
 	switch {
 	case reply.Kind == 0:
@@ -186,7 +190,7 @@ func (s *Service) proposeOption(e groupopt.Edit) resp.Value {
 	case ok := <-done:
 		if ok {
 			s.Node.Logger().Info("an operator has changed an option of the group", "option", e.Option.String(), "value", e.Value)
-			return resp.Value{Kind: resp.KindSimple, Str: []byte("OK")}
+			return okValue
 		}
 	case <-s.Node.Done():
 	}

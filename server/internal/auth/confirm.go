@@ -49,7 +49,7 @@ func (u *Users) Sync() {
 // Confirm is Sync for any member, because a leader may be deposed without knowing
 // it. It returns false if stop closes before the question.
 func (u *Users) Confirm(stop <-chan struct{}) bool {
-	if u.opts.Shardmaster() {
+	if u.opts.Shardmaster() && u.opts.ClusterSecret == "" {
 		return true
 	}
 	return u.questions.await(stop)

@@ -71,13 +71,14 @@ func includes(now, before *acl.Users, args [][]byte) bool {
 	})
 }
 
-// Spread gives an executed edit to the other groups. before are the users without it. It returns an
+// Spread gives an executed edit to the other groups and the shardmasters. before are the users without it. It returns an
 // error reply if a group may lack a revocation.
 func (u *Users) Spread(before *acl.Users, args [][]byte) (failure string) {
 	if !u.router.View().SharesSetup() {
 		return ""
 	}
 	missing, err := u.router.Spread(migrate.Setup)
+	atMasters := u.spreadLogin(args)
 	if !revokes(before, args) {
 		return ""
 	}
@@ -92,6 +93,9 @@ func (u *Users) Spread(before *acl.Users, args [][]byte) (failure string) {
 	}
 	if unconfirmed {
 		names = []string{"the other groups"}
+	}
+	if !atMasters {
+		names = append(names, "the shardmaster group")
 	}
 	if names != nil {
 		return "ERR the edit holds in this group, but the old rights may still hold in " + strings.Join(names, ", ") +

@@ -66,6 +66,7 @@ type Users struct {
 
 	questions    questions
 	passwordFile fileReading
+	learned      learnedLogin // of a shardmaster
 }
 
 var errNoSecret = errors.New("the default user of this group is restricted, but without a cluster secret any process could pose as a member: " +
@@ -99,7 +100,7 @@ func (u *Users) publish(applied *acl.Users, loaded bool) {
 	}
 }
 
-// Open publishes the users from the data directory. A shardmaster stores none, and a
+// Open publishes the users from the data directory. A shardmaster asks for newer ones at each login, and a
 // group without a secret has no password to miss.
 // stopping reports whether the member takes no more commands, and closed closes at its end.
 func Open(n *node.Node, router *route.Router, files Files, catalog acl.Catalog, stopping func() bool, closed <-chan struct{}) (*Users, error) {
@@ -109,6 +110,9 @@ func Open(n *node.Node, router *route.Router, files Files, catalog acl.Catalog, 
 	applied := acl.New()
 	if !u.opts.Shardmaster() {
 		applied = u.node.RecoveredStore().Users()
+	} else if u.opts.ClusterSecret != "" {
+		applied = u.recallLogin()
+		u.questions.ask = u.askForLogin
 	}
 	if u.exposes(applied) {
 		return nil, errNoSecret

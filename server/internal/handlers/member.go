@@ -37,12 +37,18 @@ var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: 
 		"HEALTH", "    Return the group, and at a leader the health of each member."}},
 	subcommand{name: "keep", arity: 2, since: "0.7.0", summary: "Keeps messages for the subscribers of proxies.", run: membersOnly(memberKeep), usage: []string{
 		"KEEP", "    Keep the messages of the next seconds, and return the id of this member's last one."}},
+	subcommand{name: "login", arity: -2, since: "0.8.0",
+		syntax: "[login]", summary: "Exchanges the default user's login with a shardmaster.", run: membersOnly(memberLogin), usage: []string{
+			"LOGIN [<login>]", "    Take this login of the default user if it is newer, and return the present one."}},
 	subcommand{name: "members", arity: -3, since: "0.2.0",
 		syntax: "subcommand [arg...]", summary: "Takes a step of DISKV.MEMBERS.", run: membersOnly(leadMembers), usage: []string{
 			"MEMBERS <subcommand> [<arg> ...]", "    Take the next step of DISKV.MEMBERS, if this member leads."}},
 	subcommand{name: "messages", arity: 3, since: "0.8.0",
 		syntax: "id", summary: "Returns the messages that another member has missed.", run: membersOnly(memberMessages), usage: []string{
 			"MESSAGES <id>", "    Return the next kept messages behind this id."}},
+	subcommand{name: "option", arity: 4, since: "0.8.0",
+		syntax: "name value", summary: "Takes an option of the cluster.", run: membersOnly(leadOption), usage: []string{
+			"OPTION <name> <value>", "    Set the archive, its retention or the backup key, if this member leads."}},
 	subcommand{name: "published", arity: 3, since: "0.7.0",
 		syntax: "id", summary: "Names the last message of another member.", run: membersOnly(memberPublished), usage: []string{
 			"PUBLISHED <id>", "    Note that the messages up to this id should have arrived."}},
@@ -145,6 +151,19 @@ func memberHealth(c *Client, _ [][]byte) { c.replies.Raw(c.member.Router.AppendV
 
 func leadMembers(c *Client, args [][]byte) {
 	c.replies.Raw(resp.AppendValue(nil, c.member.Admin.LeadMembers(args[2:])))
+}
+
+func leadOption(c *Client, args [][]byte) {
+	c.replies.Raw(resp.AppendValue(nil, c.member.Admin.LeadOption(string(args[2]), string(args[3]))))
+}
+
+func memberLogin(c *Client, args [][]byte) {
+	login, err := c.member.Users.ExchangeLogin(args[2:])
+	if err != nil {
+		c.fail("ERR " + err.Error())
+		return
+	}
+	c.replies.Bulk([]byte(login))
 }
 
 // speaksForGroup reports whether a pause or a monitor at this member covers all members. Clients

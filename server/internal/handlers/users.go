@@ -30,7 +30,7 @@ func editUsers(c *Client, purpose kv.Purpose, args [][]byte) resp.Value {
 		refusal = c.member.Users.CheckEdit(args)
 	}
 	if c.member.Options.Shardmaster() {
-		refusal = "ERR a shardmaster has only the default user, with the password of --password-file"
+		refusal = "ERR a shardmaster has only the default user, with the password of its cluster: send the command to a member of any group"
 	}
 	if refusal != "" {
 		return command.ErrorValue(refusal)

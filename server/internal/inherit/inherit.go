@@ -1,8 +1,9 @@
-// Package inherit gives a sharded group the archive of its cluster.
+// Package inherit gives a sharded group the archive, the retention and the backup key of its cluster.
 //
-// A cluster can only be restored as a whole, so one group without the archive ends the backups of all. The
-// archive of the shardmasters therefore counts as that of the cluster, and the leader of a group that has none logs
-// it as the group's option. The edit has the rank of a first flag: it never overrides the choice of an operator.
+// A cluster can only be restored as a whole, so one group without the archive ends the backups of all. One group without
+// the key puts the data there in plain text. The options of the shardmasters therefore count as those of the cluster, and
+// the leader of each group logs them as its own: at once when the shardmasters ask for it, and otherwise within seconds.
+// Only an operator's command turns the archive or the encryption off.
 //
 // Where a shared directory is not mounted, writes succeed on the local disk. So a member uses a location
 // only if it sees the history of the shardmasters there.
@@ -10,11 +11,12 @@ package inherit
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"diskv/datadir/archive"
@@ -32,7 +34,6 @@ import (
 const (
 	lookInterval = time.Second     // between two looks at this member
 	askInterval  = 5 * time.Second // between two questions to the shardmasters
-	askTimeout   = 2 * time.Second
 	storeTimeout = 10 * time.Second
 	warnInterval = time.Minute
 )
@@ -49,7 +50,7 @@ type Heir struct {
 // New returns the heir of a member.
 func New(n *node.Node, router *route.Router) *Heir { return &Heir{n, router} }
 
-// Run takes the archive of the cluster whenever this member leads a group without one. It returns when the node has ended.
+// Run takes the options of the cluster whenever this member leads one of its groups. It returns when the node has ended.
 func (h *Heir) Run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
@@ -70,57 +71,90 @@ func (h *Heir) Run() {
 		err := h.take(ctx)
 		if err != nil && !errors.Is(err, ErrUnknown) && ctx.Err() == nil && time.Since(warned) >= warnInterval {
 			warned = time.Now()
-			h.node.Logger().Warn("this group cannot take the archive of its cluster, so no new moment of the cluster can be restored", "error", err)
+			h.node.Logger().Warn("this group cannot take the archive of its cluster, which can only be restored as a whole", "error", err)
 		}
 	}
 }
 
-// due reports whether this member leads a group that has joined a cluster, and has never had an archive.
+// due reports whether this member leads a group that follows the options of a cluster.
 func (h *Heir) due() bool {
 	v, shared := h.router.View(), h.node.Shared()
-	if !v.Leading || !v.Sharded() || v.Placed == nil || v.Level < release.GroupOptions {
+	if !v.Leading || !v.Joined() || v.Level < release.GroupOptions {
 		return false
 	}
-	_, joined := v.Placed.Group(h.router.OwnGroup().ID)
-	return joined && shared.Values[groupopt.Archive] == "" && !shared.Stored.Has(groupopt.Archive)
+	return v.Level >= release.ClusterBackups || shared.Values[groupopt.Archive] == "" && !shared.Stored.Has(groupopt.Archive)
+}
+
+// retryPause is the time between two attempts of [Heir.Await].
+const retryPause = 100 * time.Millisecond
+
+// Await takes the options of the cluster until the group has one value, which the shardmasters have got.
+func (h *Heir) Await(ctx context.Context, o groupopt.Option, value string) error {
+	cause := ErrUnknown
+	for h.node.Shared().Values[o] != value {
+		if ctx.Err() != nil {
+			return cause
+		}
+		if err := h.take(ctx); err != nil && ctx.Err() == nil {
+			cause = err
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(retryPause):
+		}
+	}
+	return nil
 }
 
 // proposal is the token of an edit. The options of the group show its effect.
 type proposal struct{}
 
-// take proposes the archive of the cluster, if it has one, and before it the public keys and the retention.
+// take proposes those options of the cluster that the group lacks. The key comes before the archive.
 func (h *Heir) take(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	cluster, err := h.ask(ctx)
-	if cluster == nil {
+	own := h.node.Shared().Values
+	cluster, err := h.ask()
+	if err != nil {
 		return err
 	}
-	if err := h.probe(ctx, cluster, cluster.location); err != nil {
-		return err
-	}
-	var edits []groupopt.Edit
 	if cluster.keys != "" {
 		if level := h.router.View().Level; level < release.EncryptedBackups {
 			return fmt.Errorf("the cluster encrypts its backups, which feature level %v cannot: see diskvctl upgrade status", level)
 		}
-		edits = append(edits, groupopt.Edit{Cause: groupopt.FirstFlags, Option: groupopt.BackupKey, Value: cluster.keys})
+		h.propose(groupopt.BackupKey, own, cluster.keys)
+	} else if key := own[groupopt.BackupKey]; key != "" && !cluster.hasChosen(groupopt.BackupKey) { // or its shards would move to plain text
+		h.router.SetOptionAt(ctx, h.router.Shardmasters(), groupopt.BackupKey, key)
 	}
-	if !h.node.Shared().Flags.Named.Has(groupopt.Retention) {
-		edits = append(edits, groupopt.Edit{Cause: groupopt.FirstFlags, Option: groupopt.Retention, Value: cluster.retention})
+	if cluster.location != "" || cluster.hasChosen(groupopt.Retention) {
+		h.propose(groupopt.Retention, own, cluster.retention)
 	}
-	edits = append(edits, groupopt.Edit{Cause: groupopt.FirstFlags, Option: groupopt.Archive, Value: cluster.location})
-	return h.node.DoBetweenCommands(func(r *replica.Replica) {
-		for _, e := range edits {
-			r.Propose(proposal{}, e.Append(nil))
+	if cluster.location == "" || cluster.location == own[groupopt.Archive] {
+		return nil
+	}
+	if err := h.probe(ctx, cluster, cluster.location); err != nil {
+		return err
+	}
+	h.propose(groupopt.Archive, own, cluster.location)
+	return nil
+}
+
+// propose replaces an option that had another value before the question to the shardmasters. If it has changed since, their answer may be outdated.
+func (h *Heir) propose(o groupopt.Option, before groupopt.Values, value string) {
+	if before[o] == value && h.node.Shared().Stored.Has(o) {
+		return
+	}
+	_ = h.node.DoBetweenCommands(func(r *replica.Replica) { // a member that stops proposes nothing
+		if shared := h.node.Shared(); shared.Values[o] == before[o] {
+			r.Propose(proposal{}, groupopt.Edit{Cause: groupopt.Operator, Option: o, Value: value, Flag: shared.Flags.Values[o]}.Append(nil))
 		}
 	})
 }
 
 // Check returns an error if the backups of the cluster would end while this member leads one of its groups.
 func (h *Heir) Check(ctx context.Context) error {
-	cluster, err := h.ask(ctx)
-	if cluster == nil {
+	cluster, err := h.ask()
+	if err != nil || cluster.location == "" {
 		return err
 	}
 	shared := h.node.Shared()
@@ -139,38 +173,43 @@ func (h *Heir) Check(ctx context.Context) error {
 	return h.probe(ctx, cluster, cluster.location)
 }
 
-// clusterArchive is the archive of the shardmasters.
+// clusterArchive has the options of the shardmasters.
 type clusterArchive struct {
-	location, retention string
-	keys                string // public ones; empty without encryption
+	location, retention string   // the location is empty without an archive
+	keys                string   // public ones; empty without encryption
+	stored              []string // names of the options that they have logged
+	begun               bool     // they have written to the location
 	history             archive.ID
 	level               string // of the shardmasters
 }
 
-// ask returns the archive of the shardmasters. Both results are nil if they have none.
-func (h *Heir) ask(ctx context.Context) (*clusterArchive, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	reply, err := h.router.AskShardmasters(ctx, bytes.Fields([]byte("INFO persistence diskv")))
-	info := resp.InfoFields(reply.Str)
-	switch {
-	case err != nil || reply.Err() != nil:
-		return nil, fmt.Errorf("%w: the shardmasters do not answer: %w", ErrUnknown, cmp.Or(err, reply.Err()))
-	case info["archive_enabled"] != "1":
-		return nil, nil
-	case info["archive_begun"] == "0" || info["archive_slot"] == "0":
-		return nil, fmt.Errorf("%w: the shardmasters have yet to write to it", ErrUnknown)
+func (c *clusterArchive) hasChosen(o groupopt.Option) bool {
+	return slices.Contains(c.stored, o.String())
+}
+
+// ask returns the options at the leader of the shardmasters, because a follower may have old ones.
+func (h *Heir) ask() (*clusterArchive, error) {
+	for _, reply := range h.router.AskMembers(h.router.Shardmasters(), bytes.Fields([]byte("INFO persistence diskv"))) {
+		info := resp.InfoFields(reply.Str)
+		if info["consensus_role"] != paxos.Leader.String() || info["ready"] != "1" {
+			continue
+		}
+		cluster, _ := strconv.ParseUint(info["cluster_id"], 16, 64)
+		return &clusterArchive{
+			location: groupopt.Unquote(info["option_archive"]), retention: info["option_archive_retention"], level: info["feature_level"],
+			keys: groupopt.Unquote(info["option_backup_public_key"]), stored: strings.Fields(info["options_stored"]),
+			begun:   info["archive_enabled"] == "1" && info["archive_begun"] != "0" && info["archive_slot"] != "0",
+			history: archive.ID{Service: paxos.ServiceShardmaster, Cluster: paxos.ClusterID(cluster)},
+		}, nil
 	}
-	cluster, _ := strconv.ParseUint(info["cluster_id"], 16, 64)
-	return &clusterArchive{
-		location: groupopt.Unquote(info["option_archive"]), retention: info["option_archive_retention"], level: info["feature_level"],
-		keys:    groupopt.Unquote(info["option_backup_public_key"]),
-		history: archive.ID{Service: paxos.ServiceShardmaster, Cluster: paxos.ClusterID(cluster)},
-	}, nil
+	return nil, fmt.Errorf("%w: no leader of the shardmasters answers", ErrUnknown)
 }
 
 // probe tests that a location is the archive of the cluster, and writable. After that the member may begin its group's history there.
 func (h *Heir) probe(ctx context.Context, cluster *clusterArchive, location string) error {
+	if !cluster.begun {
+		return fmt.Errorf("%w: the shardmasters have yet to write to it", ErrUnknown)
+	}
 	next := "mount the archive of the shardmasters at that path, writable for this user"
 	if input.IsBucket(location) {
 		next = "give the member the bucket, the endpoint and the credentials of the shardmasters"

@@ -53,7 +53,7 @@ var refuted = new(unconfirmedLogin)
 const errUnconfirmed = "CLUSTERDOWN no leader has confirmed the login of this connection; the command was not executed"
 
 // recordLogin records a new login that began at an uptime. A group without a secret has no
-// password to revoke, a shardmaster has a fixed one, and a single node knows every edit.
+// password to revoke, a shardmaster has asked its siblings, and a single node knows every edit.
 func (s *Session) recordLogin(since time.Duration, hash string) {
 	var d *unconfirmedLogin
 	if !s.IsMember() && !s.realm.Options.Shardmaster() && (!s.realm.Router.View().Alone() || !s.login.roster.Loaded) {
