@@ -30,11 +30,11 @@ type Options struct {
 	Service paxos.Service
 	Index   int // number of the member
 	Size    int // members with which the group formed
-	// ListenFirst and ListenAtStart are those of [replica.Config].
-	ListenFirst, ListenAtStart time.Duration
+	// ListenAtStart is that of [replica.Config].
+	ListenAtStart time.Duration
 	// Bootstrap forms a group without diskvctl init, if diskvd created the directory.
 	Bootstrap bool
-	// AwaitInit makes an empty single node wait for diskvctl init, like the member of a larger group.
+	// AwaitInit makes an empty single node wait for diskvctl init or Bootstrap, like the member of a larger group.
 	AwaitInit bool
 	// MinFreeBytes is the free disk space below which the node refuses growing writes.
 	MinFreeBytes int64

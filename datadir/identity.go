@@ -66,9 +66,9 @@ func (d *Dir) identify() error {
 }
 
 // resizeUnformed lets a first installation be repeated with another number of members. A member that has never been in a group
-// has neither data nor a vote, and its new nonce makes it an empty disk to the others. Without --await-init it could form by itself.
+// has neither data nor a vote, and its new nonce makes it an empty disk to the others. One that could form by itself keeps its size.
 func (d *Dir) resizeUnformed() {
-	if d.id.Phase != replica.PhaseForming || !d.o.AwaitInit || d.id.Size == d.o.Size {
+	if d.id.Phase != replica.PhaseForming || !d.o.AwaitInit || d.o.Bootstrap || d.id.Size == d.o.Size {
 		return
 	}
 	d.id.Size = d.o.Size
@@ -143,7 +143,7 @@ func (d *Dir) format() error {
 }
 
 // awaitsInit reports whether an empty member waits for diskvctl init to form its group.
-// A plain single node forms by itself, unless it has --await-init. --bootstrap works only in a directory that
+// A plain single node forms by itself, unless it has [Options.AwaitInit]. --bootstrap works only in a directory that
 // diskvd created. Otherwise the flag in a unit file could begin a new group while the
 // disks are not mounted.
 func (d *Dir) awaitsInit() bool {

@@ -155,7 +155,7 @@ func (d *Dir) loadNothing(cfg replica.Config) (*replica.Replica, error) {
 	if err := vfs.MkdirAll(d.fs, d.snapshotPath()); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	cfg.AwaitInit, cfg.ListenFirst = d.awaitsInit(), d.o.ListenFirst
+	cfg.AwaitInit = d.awaitsInit()
 	if cfg.AwaitInit && d.o.Bootstrap && d.id.Phase == replica.PhaseForming {
 		d.o.Logger.Warn("--bootstrap is ignored: the data directory was there before and is empty, like the mount point of a missing disk."+
 			" Mount the disk, or form a group that has never run with diskvctl init", "dir", d.o.Path)

@@ -25,8 +25,6 @@ type forming struct {
 	out   *outbox
 
 	helloAt      time.Duration
-	listen       time.Duration // see Config.ListenFirst
-	listenUntil  time.Duration
 	incarnations paxos.Vector            // incarnations of the disks that have said hello, and of the own one
 	echoed       [paxos.MaxReplicas]bool // members that know this replica's incarnation
 	told         [paxos.MaxReplicas]bool // members that an operator has told to form the group
@@ -44,10 +42,7 @@ type forming struct {
 const helloInterval = 100 * time.Millisecond
 
 // start starts the search for the other members.
-func (f *forming) start(now time.Duration) {
-	f.incarnations[f.self.Index] = f.self.Incarnation
-	f.listenUntil = now + f.listen
-}
+func (f *forming) start() { f.incarnations[f.self.Index] = f.self.Incarnation }
 
 // lostDisk reports whether the replica knows that its group has run with another disk in its place.
 func (f *forming) lostDisk() bool { return f.self.Phase == PhaseRecovering || f.outlived }
@@ -92,10 +87,10 @@ func (f *forming) sameSettings(from paxos.ReplicaID, m paxos.FormHello) bool {
 }
 
 // onHello takes the hello of another member without a log.
-func (f *forming) onHello(now time.Duration, e paxos.Envelope, m paxos.FormHello) {
+func (f *forming) onHello(e paxos.Envelope, m paxos.FormHello) {
 	if f.restored != nil {
 		f.restored.hear(e, m)
-		f.mintGenesis(now)
+		f.mintGenesis()
 		return
 	}
 	if m.Recovering {
@@ -106,7 +101,7 @@ func (f *forming) onHello(now time.Duration, e paxos.Envelope, m paxos.FormHello
 	if !f.echoed[e.From] {
 		f.sendHello(e.From)
 	}
-	f.mintGenesis(now)
+	f.mintGenesis()
 }
 
 // order takes an operator's order to form the group, unless that is impossible.
@@ -142,17 +137,18 @@ func (f *forming) otherSettings(size uint8, service paxos.Service) []any {
 
 // whyUnformed returns the reason why a member that was never in a group still
 // waits.
-func (f *forming) whyUnformed(now time.Duration, voters census) string {
+func (f *forming) whyUnformed(voters census) string {
 	others := voters.notUnformed()
 	switch {
 	case f.restored != nil:
 		return whyRestoredWaits(voters)
-	case now < f.listenUntil:
-		return "this node is empty and has a cluster secret, so it first listens for members of an earlier group"
 	case len(others) > 0:
 		return "the group has not formed, as far as this empty member knows: a group forms with all its members, and " + strings.Join(others, "; ")
 	case slices.Contains(f.told[:f.self.Size], true):
 		return "the group has not formed yet: its members begin it now"
+	case f.self.Size == 1:
+		return "the group has not formed: this node is empty, and waits for diskvctl init. If it is new, form it once: diskvctl init ADDRESS." +
+			" If it has run before, mount its disk and start it again, or start the other members of its group"
 	}
 	return "the group has not formed, and all its members are empty. If it is new, form it once: diskvctl init ADDRESS," +
 		" with the address of any member. If it has run before, its disks are missing: mount them, and start the members again"
@@ -160,14 +156,14 @@ func (f *forming) whyUnformed(now time.Duration, voters census) string {
 
 // mintGenesis creates the genesis of the group. Member 0 does that once every
 // member has said hello and an operator has told one of them to form the group. Each restored member does it for itself.
-func (f *forming) mintGenesis(now time.Duration) {
+func (f *forming) mintGenesis() {
 	if f.restored != nil && f.pending == nil && f.group.notice == nil && f.restored.allMet() {
 		f.join(f.self.Cluster, PhaseMember, f.restored.disks())
 	}
 	if f.self.Index != 0 || f.self.Phase != PhaseForming || f.pending != nil || f.wrong != "" {
 		return
 	}
-	if now < f.listenUntil || f.group.notice != nil {
+	if f.group.notice != nil {
 		return
 	}
 	for id := range f.self.Size {
@@ -277,7 +273,7 @@ func (r *Replica) Form() error {
 		return err
 	}
 	r.form.sayHello(r.others())
-	r.form.mintGenesis(r.now.Mono)
+	r.form.mintGenesis()
 	return nil
 }
 
@@ -292,7 +288,7 @@ func (r *Replica) tickForming() {
 		r.form.sayHello(r.others())
 	}
 	r.tickRecovery()
-	r.form.mintGenesis(r.now.Mono)
+	r.form.mintGenesis()
 }
 
 // onFormHello answers a member that does not know the genesis.
@@ -307,7 +303,7 @@ func (r *Replica) onFormHello(e paxos.Envelope, m paxos.FormHello) {
 		return
 	}
 	if r.core == nil {
-		r.form.onHello(r.now.Mono, e, m)
+		r.form.onHello(e, m)
 		return
 	}
 	r.core.NotLeading(e.From)

@@ -223,10 +223,10 @@ func TestGenesisNeedsAnEchoFromEveryMemberAndOneOrder(t *testing.T) {
 	self := &Identity{Size: 3, Phase: PhaseForming, Incarnation: paxos.Incarnation{Nonce: 7}}
 	f := forming{self: self, group: new(group), rand: rand.New(rand.NewPCG(1, 2)), out: &outbox{self: self}}
 	hello := func(from paxos.ReplicaID, m paxos.FormHello) *NewIdentity {
-		f.onHello(0, paxos.Envelope{From: from, Incarnation: paxos.Incarnation{Nonce: uint64(from)}}, m)
+		f.onHello(paxos.Envelope{From: from, Incarnation: paxos.Incarnation{Nonce: uint64(from)}}, m)
 		return f.out.Identity
 	}
-	f.start(0)
+	f.start()
 	require.Nil(t, hello(1, paxos.FormHello{Echo: 7, Form: true}))
 	require.Nil(t, hello(2, paxos.FormHello{Echo: 6}), "it has heard an earlier disk")
 	require.Nil(t, hello(2, paxos.FormHello{Echo: 7, Recovering: true}))

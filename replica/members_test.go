@@ -117,7 +117,7 @@ func TestRemovedMemberRetires(t *testing.T) {
 }
 
 // The founder of a group that has grown loses its disk, and starts with its old command line.
-func TestEmptyFounderListensFirst(t *testing.T) {
+func TestEmptyFounderWaitsForItsGroup(t *testing.T) {
 	g := formed(t, 1, Options{})
 	g.set("set a 1")
 	second, third := g.reserve("second"), g.reserve("third")
@@ -129,22 +129,22 @@ func TestEmptyFounderListensFirst(t *testing.T) {
 	g.run(2 * time.Second)
 
 	m.format(77)
-	m.listenFirst = 1500 * time.Millisecond
+	m.awaitInit = true
 	m.start()
 	_, why := m.r.Ready()
-	require.Contains(t, why, "first listens for members of an earlier group")
+	require.Contains(t, why, "waits for diskvctl init")
 	g.run(3 * time.Second)
 	g.requireConverged()
 	require.Equal(t, cluster, m.identity.Cluster)
 	require.False(t, m.identity.Alone())
 }
 
-func TestEmptyNodeFormsAfterItHasListened(t *testing.T) {
+func TestEmptyNodeFormsOnlyAfterInit(t *testing.T) {
 	g := newRig(t, 1, Options{})
-	g.members[0].listenFirst = time.Second
-	g.startAll()
-	g.run(900 * time.Millisecond)
+	g.startAwaiting(g.members...)
+	g.run(time.Minute)
 	require.Nil(t, g.leader())
+	require.NoError(t, g.members[0].r.Form())
 	g.run(200 * time.Millisecond)
 	g.set("set a 1")
 }
@@ -153,9 +153,9 @@ func TestEmptyNodeFormsAfterItHasListened(t *testing.T) {
 func TestNoticeKeepsAFounderFromForming(t *testing.T) {
 	g := newRig(t, 1, Options{})
 	m := g.members[0]
-	m.listenFirst = time.Second
-	m.start()
+	g.startAwaiting(m)
 	m.notice(9, 1, paxos.Membership{Number: 3, Voters: paxos.FirstMembers(3)})
+	m.r.form.told[0] = true // whatever its options say
 	g.run(5 * time.Second)
 	require.Equal(t, PhaseForming, m.identity.Phase)
 	require.True(t, m.r.HasLostDisk())

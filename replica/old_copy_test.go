@@ -14,7 +14,7 @@ func grown(t *testing.T) (g *rig, founder *member, rollBack func()) {
 	t.Helper()
 	g = formed(t, 1, Options{IdleTime: time.Hour})
 	founder = g.members[0]
-	founder.listenFirst = 1500 * time.Millisecond
+	founder.listenAtStart = 1500 * time.Millisecond
 	g.set("set k old")
 	old := founder.image()
 	g.run(time.Second)

@@ -30,9 +30,6 @@ type Config struct {
 	// AwaitInit keeps a member that was never in a group from forming one until
 	// [Replica.Form] is called at some member.
 	AwaitInit bool
-	// ListenFirst is the time for which an empty single node waits before it forms. It may be
-	// the founder of a group that has grown, and have lost its disk.
-	ListenFirst time.Duration
 	// ListenAtStart is the time for which the only voter waits before it leads. Its machine may have
 	// been rolled back to a time before its group grew.
 	ListenAtStart time.Duration
@@ -167,7 +164,7 @@ func New(cfg Config) (*Replica, error) {
 		return nil, err
 	}
 	r.levels.inherited = r.id.HasLog() && r.id.Release == release.Initial
-	r.form.told[r.id.Index], r.form.listen = !cfg.AwaitInit, cfg.ListenFirst
+	r.form.told[r.id.Index] = !cfg.AwaitInit
 	if !r.id.HasData() {
 		return r, nil
 	}
@@ -319,7 +316,7 @@ func (r *Replica) Start(now Time) {
 		return
 	}
 	r.unreadable.start(now.Mono)
-	r.form.start(now.Mono)
+	r.form.start()
 	r.tickForming()
 }
 

@@ -50,16 +50,16 @@ func (g *rig) wrap(m *testMachine) StateMachine {
 
 // member is a replica with its disk. r is nil while the process is down.
 type member struct {
-	rig         *rig
-	index       paxos.ReplicaID
-	r           *Replica
-	identity    Identity      // the file IDENTITY
-	peers       []byte        // the file PEERS
-	wall        int64         // by how much its wall clock is ahead
-	awaitInit   bool          // started without --bootstrap
-	listenFirst time.Duration // also at later starts
-	joined      int64
-	still       time.Duration // total pause of its machine, which also stops the monotonic clock
+	rig           *rig
+	index         paxos.ReplicaID
+	r             *Replica
+	identity      Identity // the file IDENTITY
+	peers         []byte   // the file PEERS
+	wall          int64    // by how much its wall clock is ahead
+	awaitInit     bool     // started without --bootstrap
+	listenAtStart time.Duration
+	joined        int64
+	still         time.Duration // total pause of its machine, which also stops the monotonic clock
 
 	log       []Record // durable
 	pending   []pendingBatch
@@ -165,7 +165,7 @@ func (m *member) start() {
 	t.Helper()
 	cfg := Config{
 		Options: m.rig.opts, Identity: m.identity, Machine: newTestMachine(), Peers: m.peers, AwaitInit: m.awaitInit,
-		Addresses: m.founders(), ListenFirst: m.listenFirst, ListenAtStart: m.listenFirst, Joined: m.joined,
+		Addresses: m.founders(), ListenAtStart: m.listenAtStart, Joined: m.joined,
 		Rand: rand.New(rand.NewPCG(uint64(m.index), m.identity.Boot)),
 	}
 	cfg.Level = m.level

@@ -245,7 +245,7 @@ func (r *Replica) Ready() (ok bool, why string) {
 	case r.id.isNewIn(m) && r.core == nil:
 		return false, "this member is new and waits for a group with a leader: " + r.missing()
 	case r.core == nil && !r.HasLostDisk():
-		return false, r.form.whyUnformed(r.now.Mono, r.sightings().census(m.Voters))
+		return false, r.form.whyUnformed(r.sightings().census(m.Voters))
 	case r.core == nil:
 		return false, "this member lost its disk and waits for a group with a leader: " + r.missing()
 	case !r.hasLeader && m.Voters == paxos.Only(r.id.Index) && r.now.Mono < r.group.startedAt+r.oldCopy.listen:

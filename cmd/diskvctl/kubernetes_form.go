@@ -37,7 +37,7 @@ func (g *foundingGroup) Look(ctx context.Context) (s kube.Sighting) {
 		case len(m.peers()) != len(g.seen):
 			s.Obstacle = m.address + " has started with " + cli.Count(len(m.peers()), "member")
 			s.Resized = append(s.Resized, i)
-		case !strings.Contains(why, "all its members are empty"): // only then does the member take an order at once
+		case !strings.Contains(why, "form it once"): // only then does the member take an order at once
 			s.Obstacle = m.address + ": " + why
 		}
 	}

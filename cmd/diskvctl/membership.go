@@ -33,7 +33,7 @@ its majority is refused. Every command may be repeated.`,
 not wait there yet with --await-place, print the command that starts it.
 
 After any change of members, give every member --await-place and the current addresses in --peers.
-It needs them to find its group after a lost disk. A former single node would start empty.
+It needs them to find its group after a lost disk.
 
 diskvd --join adds itself without this command, and such a member needs current addresses in --join.`,
 		Example: "  diskvctl member add 10.0.0.4:7379",

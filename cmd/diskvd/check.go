@@ -67,7 +67,10 @@ func checkOwner(opts *server.Options) error {
 	if join.Needed(opts) {
 		return nil
 	}
-	err := datadir.CheckOwner(datadir.Options{Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders()})
+	err := datadir.CheckOwner(datadir.Options{
+		Path: opts.Dir, Group: opts.Group, Service: opts.Service, Index: opts.Index, Size: opts.Founders(),
+		Bootstrap: opts.Bootstrap, AwaitInit: opts.AwaitsInit(),
+	})
 	if errors.Is(err, fs.ErrPermission) { // checkPaths notes that
 		return nil
 	}

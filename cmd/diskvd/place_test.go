@@ -168,6 +168,38 @@ func TestRetiredMemberStaysOut(t *testing.T) {
 }
 
 // The disk of the founder is not mounted, and the others start late.
+func TestEmptyFounderServesNothingBeforeItsGroupIsBack(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s, a, b, c := grown(t)
+		for _, p := range []*daemon{a, b, c} {
+			p.end()
+		}
+		require.NoError(t, os.RemoveAll(s.dir("a")))
+		a = s.start("a", "")
+		a.says(t, "this node is empty, and waits for diskvctl init")
+		s.start("b", "")
+		s.start("c", "")
+		s.votes("a", 0)
+		require.NotContains(t, a.stderr.String(), `msg="group has formed"`)
+	})
+}
+
+func TestNodeThatAwaitsInitCanStillGetPeers(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		s := newSite(t)
+		a := s.start("a", "")
+		a.says(t, "waits for diskvctl init")
+		a.end()
+		require.Contains(t, runNow(t, noEnv, s.line("a", "--peers @a,@b --check")...).stdout, "the configuration is valid")
+		s.start("a", "--peers @a,@b")
+		s.start("b", "--peers @a,@b --bootstrap")
+		await(t, s.addr("a"), "OK", "SET", "k", "v")
+	})
+}
+
+// The disk of the founder is not mounted, and its operator takes it for a new node.
 func TestSeparateStoreAtTheAddressOfAMemberEnds(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
@@ -177,6 +209,7 @@ func TestSeparateStoreAtTheAddressOfAMemberEnds(t *testing.T) {
 		}
 		require.NoError(t, os.RemoveAll(s.dir("a")))
 		a = s.start("a", "")
+		await(t, s.addr("a"), "OK", "DISKV.INIT")
 		a.says(t, "group has formed")
 		s.start("b", "")
 		a.retires(t, "group 1 of cluster")

@@ -10,13 +10,14 @@ import (
 	"diskv/server/transport"
 )
 
-// checkBootstrap refuses --bootstrap for a group on several machines. There the flag
-// could stay in a unit file, and begin a new group when the disks are not mounted.
+// checkBootstrap refuses --bootstrap for a group that is on several machines, or can grow to them. There
+// the flag could stay in a unit file, and begin a new group when the disks are not mounted.
 func (o *Options) checkBootstrap() error {
 	if o.Bootstrap && o.AwaitInit {
 		return errors.New("--bootstrap forms the group, and --await-init leaves that to diskvctl init: give only one of them")
 	}
-	if !o.Bootstrap || o.Resumed() || o.Single() && o.Service == paxos.ServicePlain {
+	staysHere := !o.sharesSecret() || local(o.Listen)
+	if !o.Bootstrap || o.Resumed() || o.Single() && o.Service == paxos.ServicePlain && staysHere {
 		return nil
 	}
 	for _, p := range o.Peers {

@@ -49,7 +49,7 @@ type Options struct {
 	// AwaitPlace makes Join wait until an operator has added the member's address, instead of adding
 	// it. Join then also applies to the directory of a removed member, whose data it discards.
 	AwaitPlace bool
-	// AwaitInit makes an empty single node wait for diskvctl init, like the member of a larger group.
+	// AwaitInit makes an empty single node wait for diskvctl init even without a ClusterSecret.
 	AwaitInit bool
 	// Replace is the id of a dead member whose place Join takes, or nil.
 	Replace   *int
@@ -113,7 +113,7 @@ type Options struct {
 	// Password becomes the password of the default user while that has the flag nopass.
 	Password string
 	// ClusterSecret authenticates the members of all groups to each other. A node without
-	// other members makes its own.
+	// other members makes its own. An empty node that is given one waits for diskvctl init or Bootstrap.
 	ClusterSecret transport.Secret
 	ownSecret     bool // the node has made ClusterSecret
 	// PasswordFile and ClusterSecretFile name the sources of both for CONFIG GET.

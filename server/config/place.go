@@ -13,10 +13,7 @@ import (
 	"diskv/server/transport"
 )
 
-// listenFirst exceeds the longest pause between two attempts of a member to reach another one.
-const listenFirst = 3500 * time.Millisecond
-
-// listenAtStart exceeds that pause for a member that was unreachable, and has refused nobody.
+// listenAtStart exceeds the pause between two attempts of a member to reach one that was unreachable, and has refused nobody.
 const listenAtStart = 1250 * time.Millisecond
 
 // Resume replaces Peers and Index by the place that the data directory has in a group that the
@@ -77,28 +74,26 @@ func (o *Options) OwnAddress() string {
 // complete.
 func (o *Options) Joinable() bool { return !o.ownSecret }
 
-// ListenFirst returns the time for which an empty node waits for members before it forms. A node
-// that others could join may be the founder of a larger group, with a lost disk. Only an
-// experiment on one machine does not wait.
-func (o *Options) ListenFirst() time.Duration {
-	if !o.Single() || o.Resumed() || !o.mayHaveGrown() {
-		return 0
-	}
-	return listenFirst
-}
+// AwaitsInit reports whether an empty single node waits for diskvctl init or Bootstrap. One that others can
+// join may be the founder of a larger group, with a lost disk.
+func (o *Options) AwaitsInit() bool { return o.AwaitInit || o.sharesSecret() }
+
+// ListenFirst returns 0.
+//
+// Deprecated: an empty node that others can join waits without a limit; see [Options.AwaitsInit].
+func (o *Options) ListenFirst() time.Duration { return 0 }
 
 // ListenAtStart returns the time for which the only voter of a group waits for members before it
-// serves. Its machine may have been rolled back to a time before the group grew.
+// serves. Its machine may have been rolled back to a time before the group grew. Only an experiment
+// on one machine does not wait.
 func (o *Options) ListenAtStart() time.Duration {
-	if !o.mayHaveGrown() {
+	if !o.sharesSecret() || o.Bootstrap && local(o.Listen) {
 		return 0
 	}
 	return listenAtStart
 }
 
-func (o *Options) mayHaveGrown() bool {
-	return o.ClusterSecret != "" && !o.ownSecret && (!o.Bootstrap || !local(o.Listen))
-}
+func (o *Options) sharesSecret() bool { return o.ClusterSecret != "" && !o.ownSecret }
 
 func (o *Options) checkJoin() error {
 	switch {

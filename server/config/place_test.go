@@ -1,12 +1,13 @@
 package config
 
 import (
-	"cmp"
 	"net"
 	"net/netip"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/server/transport"
 )
 
 func tcp(address string) net.Addr { return net.TCPAddrFromAddrPort(netip.MustParseAddrPort(address)) }
@@ -62,17 +63,23 @@ func TestOnlyPeersThatWereEditedForAMoveAreDialled(t *testing.T) {
 	}
 }
 
-func TestOnlyAJoinableSingleNodeListensFirst(t *testing.T) {
-	const secret = "0123456789abcdef"
-	for i, o := range []Options{
-		{ClusterSecret: secret}, {ClusterSecret: secret, Bootstrap: true}, {},
-		{ClusterSecret: secret, Bootstrap: true, Listen: "127.0.0.1:1"}, {ClusterSecret: secret, Peers: []string{"a:1", "b:1"}},
-	} {
-		o.Dir, o.Listen, o.Group = "d", cmp.Or(o.Listen, "a:1"), 1
+func TestAnEmptyNodeWithASecretAwaitsInit(t *testing.T) {
+	for _, secret := range []transport.Secret{"", "0123456789abcdef"} {
+		o := Options{Dir: "d", Listen: "a:1", Group: 1, ClusterSecret: secret}
 		require.NoError(t, o.Complete())
-		require.Equal(t, i < 2, o.ListenFirst() > 0, i)
-		require.Equal(t, i != 2, o.Joinable(), i)
+		require.Equal(t, secret != "", o.AwaitsInit())
+		require.Equal(t, secret != "", o.Joinable())
 	}
+}
+
+// The flag could stay in the unit file of a node that grows to other machines.
+func TestBootstrapOfAJoinableNodeIsForOneMachine(t *testing.T) {
+	o := Options{Dir: "d", Listen: "a:1", Group: 1, Bootstrap: true}
+	require.NoError(t, o.Validate())
+	o.ClusterSecret = "0123456789abcdef"
+	require.ErrorContains(t, o.Validate(), "run diskvctl init")
+	o.Listen = "127.0.0.1:1"
+	require.NoError(t, o.Validate())
 }
 
 // A secret of its own would keep out the members that can tell it the addresses again.

@@ -121,14 +121,14 @@ func (n *Node) overlooked() string {
 		n.opts.Index, peers[reached].Address, n.opts.Index)
 }
 
-// yieldsFor is the time in which a node that has formed by itself gives way to members that expect
+// yieldsFor is the time in which a node that was formed by mistake gives way to members that expect
 // another one at its address. They may take that long to load their data after a power cut.
 const yieldsFor = 15 * time.Minute
 
 // mistaken ends a node that began empty, and would be a separate store at the address of a member.
 // The dialler has proved the secret.
 func (n *Node) mistaken(h transport.Hello) {
-	if h.Cluster == 0 || !n.beganEmpty || n.opts.ListenFirst() == 0 {
+	if h.Cluster == 0 || !n.beganEmpty || !n.opts.Single() || n.opts.Resumed() || n.opts.Bootstrap {
 		return
 	}
 	expected := fmt.Sprintf("group %d of cluster %v expects its member %d at this address", h.Group, paxos.ClusterID(h.Cluster), h.To)

@@ -182,8 +182,8 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 func (n *Node) dirOptions(onSync func(time.Duration, int, int)) datadir.Options {
 	o := n.opts
 	return datadir.Options{
-		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: o.Founders(), ListenFirst: o.ListenFirst(), ListenAtStart: o.ListenAtStart(),
-		Bootstrap: o.Bootstrap, AwaitInit: o.AwaitInit, MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
+		Path: o.Dir, Group: o.Group, Service: o.Service, Index: o.Index, Size: o.Founders(), ListenAtStart: o.ListenAtStart(),
+		Bootstrap: o.Bootstrap, AwaitInit: o.AwaitsInit(), MinFreeBytes: o.MinFreeBytes, FS: o.FS, Replica: n.replicaOptions(), Logger: n.logger,
 		DataLimit: sizing.Room(o.MaxMemoryBytes, release.Current), OpenValueFiles: int(sizing.ValueFiles(host.OpenFiles(), int64(o.MaxClients))),
 		Log: wal.Options{
 			SegmentBytes: o.SegmentBytes,

@@ -208,10 +208,14 @@ func (srv *Server) refuseWithoutSecret(socket net.Conn, first byte) string {
 }
 
 // electsItself reports whether the member is a whole group, and leads a moment after its
-// start. In a sharded cluster or with --await-init, a new one first needs a connection from diskvctl init.
+// start. In a sharded cluster or with a cluster secret, a new one first needs a connection from diskvctl init.
 func (srv *Server) electsItself() bool {
-	if o, alone := srv.opts, srv.router.View().Alone(); !alone || srv.router.View().Plain() && !o.AwaitInit || o.Bootstrap {
-		return alone
+	view := srv.router.View()
+	if !view.Alone() {
+		return false
+	}
+	if view.Plain() && !srv.opts.AwaitsInit() || srv.opts.Bootstrap && srv.node.Dir().Identity().Made {
+		return true
 	}
 	s, err := srv.node.Status()
 	return err == nil && s.Identity.Phase != replica.PhaseForming

@@ -68,6 +68,21 @@ func bootMachine(s shell, i int, flags ...string) shell {
 	return m
 }
 
+func TestDebSingleNodeWaitsForInit(t *testing.T) {
+	s := newShell(t)
+	s.needContainers()
+	s.run("cp " + debFile + " .; podman network create --disable-dns --subnet 10.0.0.0/24 --gateway 10.0.0.254 machines")
+	m := bootMachine(s, 1)
+	m.run(`dpkg -i diskv_*.deb
+		for name in password secret; do
+			head -c 32 /dev/urandom | base64 | install -g diskv -m 640 /dev/stdin /etc/diskv/$name
+		done
+		systemctl enable --now diskv`)
+	m.await("journalctl -u diskv", "waits for diskvctl init")
+	m.run("diskvctl --password-file /etc/diskv/password init 127.0.0.1:7379")
+	m.await("diskvctl --password-file /etc/diskv/password set greeting hello", "OK")
+}
+
 // The manual sets a group up with diskvctl setup. This test edits diskv.env by hand, as the comments in that file describe.
 func TestDebFromInstallationToPurge(t *testing.T) {
 	const (

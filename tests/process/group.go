@@ -77,7 +77,7 @@ func (g *Group) newMachine(name string, index int) (*Member, error) {
 
 // form waits until a new group is ready.
 func (g *Group) form(ctx context.Context) error {
-	if g.options.Network == Namespaces { // --bootstrap needs loopback addresses
+	if o := g.options; o.Network == Namespaces || o.Alone && o.Password != "" && !o.Formed { // they have no --bootstrap
 		err := Await(ctx, "the group to form", func() error {
 			reply, err := g.Members[0].Do("DISKV.INIT")
 			if strings.Contains(reply, "formed already") {

@@ -35,7 +35,7 @@ var Topics = []Topic{
 		{Name: "await-place", Flag: true, Scope: Start, Unit: Switch, Default: "no",
 			Help: "without a place in the group, or after a removal, wait until diskvctl member adds this address"},
 		{Name: "await-init", Flag: true, Scope: Start, Unit: Switch, Default: "no",
-			Help: "with an empty directory, wait for diskvctl init even as a single node"},
+			Help: "with an empty directory, wait for diskvctl init even as a single node without a cluster secret"},
 		{Name: "bootstrap", Flag: true, Scope: Start, Unit: Switch, Default: "no",
 			Help: "form the group without diskvctl init; only on one machine and in new directories"},
 		{Name: "election-timeout", Flag: true, Scope: Start, Unit: Duration, Implied: "300ms",
