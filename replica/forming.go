@@ -31,6 +31,7 @@ type forming struct {
 	pending      *NewIdentity            // the identity that is being stored
 	genesis      paxos.HardState         // first hard state of pending, if that has a log
 	wrong        string                  // the reason why this replica cannot join the existing group
+	obstacle     string                  // see [Replica.SetFoundingObstacle]
 	// outlived means that a member of the existing group knows another disk in
 	// this one's place.
 	outlived bool
@@ -69,10 +70,11 @@ func (f *forming) sendHello(to paxos.ReplicaID) {
 		f.out.send(to, paxos.FormHello{Size: uint8(f.self.Size), Service: f.self.Service, Echo: f.restored.echo()})
 		return
 	}
-	f.out.sendAs(0, to, paxos.FormHello{
-		Size: uint8(f.self.Size), Service: f.self.Service, Recovering: f.lostDisk(),
-		Form: f.told[f.self.Index], Echo: f.incarnations[to].Nonce,
-	})
+	hello := paxos.FormHello{Size: uint8(f.self.Size), Service: f.self.Service, Recovering: f.lostDisk(), Form: f.told[f.self.Index]}
+	if f.obstacle == "" { // a genesis needs the echo of every member
+		hello.Echo = f.incarnations[to].Nonce
+	}
+	f.out.sendAs(0, to, hello)
 }
 
 // sameSettings reports whether the sender of a hello belongs into this group. It warns once of one that does not.
@@ -98,7 +100,7 @@ func (f *forming) onHello(e paxos.Envelope, m paxos.FormHello) {
 	}
 	f.incarnations[e.From], f.told[e.From] = e.Incarnation, m.Form
 	f.echoed[e.From] = m.Echo == f.self.Incarnation.Nonce
-	if !f.echoed[e.From] {
+	if !f.echoed[e.From] && f.obstacle == "" {
 		f.sendHello(e.From)
 	}
 	f.mintGenesis()
@@ -117,11 +119,25 @@ func (f *forming) order(voters census) error {
 		return errors.New("this member lost its disk, so the group has run before: see docs/troubleshooting.md#a-lost-disk")
 	case len(voters[intact])+len(voters[recovering])+len(voters[restored])+len(voters[unread]) > 0:
 		return fmt.Errorf("this group has run before: %s", strings.Join(others, "; "))
+	case f.obstacle != "":
+		return errors.New(f.obstacle)
 	case len(others) > 0:
 		return fmt.Errorf("%w, and %s", ErrUnheard, others[0])
+	case f.missingEcho() != "":
+		return fmt.Errorf("%w, and %s", ErrUnheard, f.missingEcho())
 	}
 	f.told[f.self.Index] = true
 	return nil
+}
+
+// missingEcho describes another founder that has not echoed this replica's nonce. It is empty if all have.
+func (f *forming) missingEcho() string {
+	for id := range f.self.Size {
+		if !f.echoed[id] && id != int(f.self.Index) {
+			return fmt.Sprintf("member %d does not take part yet: its log says why", id)
+		}
+	}
+	return ""
 }
 
 // otherSettings returns the settings of the group in which another member
@@ -144,6 +160,10 @@ func (f *forming) whyUnformed(voters census) string {
 		return whyRestoredWaits(voters)
 	case len(others) > 0:
 		return "the group has not formed, as far as this empty member knows: a group forms with all its members, and " + strings.Join(others, "; ")
+	case f.obstacle != "":
+		return "the group has not formed: " + f.obstacle
+	case f.missingEcho() != "":
+		return "the group has not formed: " + f.missingEcho()
 	case slices.Contains(f.told[:f.self.Size], true):
 		return "the group has not formed yet: its members begin it now"
 	case f.self.Size == 1:
@@ -160,16 +180,14 @@ func (f *forming) mintGenesis() {
 	if f.restored != nil && f.pending == nil && f.group.notice == nil && f.restored.allMet() {
 		f.join(f.self.Cluster, PhaseMember, f.restored.disks())
 	}
-	if f.self.Index != 0 || f.self.Phase != PhaseForming || f.pending != nil || f.wrong != "" {
+	if f.self.Index != 0 || f.self.Phase != PhaseForming || f.pending != nil || f.wrong != "" || f.obstacle != "" {
 		return
 	}
 	if f.group.notice != nil {
 		return
 	}
-	for id := range f.self.Size {
-		if !f.echoed[id] && id != int(f.self.Index) {
-			return
-		}
+	if f.missingEcho() != "" {
+		return
 	}
 	if !slices.Contains(f.told[:f.self.Size], true) {
 		return
@@ -276,6 +294,10 @@ func (r *Replica) Form() error {
 	r.form.mintGenesis()
 	return nil
 }
+
+// SetFoundingObstacle keeps a replica that was never in a group out of any genesis, for a reason in words. It still
+// recovers from a group that exists. An empty reason lifts that.
+func (r *Replica) SetFoundingObstacle(reason string) { r.form.obstacle = reason }
 
 func (r *Replica) tickForming() {
 	if r.unreadable.active() {

@@ -114,3 +114,35 @@ func TestWaitingMembersReportTwoDozenTimesADay(t *testing.T) {
 	}
 	require.InDelta(t, 24, warnings()-before, 1)
 }
+
+func TestNoGroupFormsWithAnObstacleAtAnyMember(t *testing.T) {
+	for blocked := range 3 {
+		g := newRig(t, 3, Options{})
+		g.startAll() // with --bootstrap
+		m := g.members[blocked]
+		m.r.SetFoundingObstacle("a dump lies here")
+		g.run(5 * time.Second)
+		require.Nil(t, g.leader())
+		require.EqualError(t, m.form(), "a dump lies here")
+		require.ErrorContains(t, g.members[(blocked+1)%3].form(), "does not take part yet")
+		_, why := m.r.Ready()
+		require.Contains(t, why, "a dump lies here")
+
+		m.r.SetFoundingObstacle("")
+		g.run(2 * time.Second)
+		g.set("set a 1")
+	}
+}
+
+func TestMemberWithAnObstacleRecoversFromItsGroup(t *testing.T) {
+	g := formed(t, 3, Options{})
+	g.set("set a 1")
+	m := g.followers()[0]
+	m.crash()
+	m.format(77)
+	m.start()
+	m.r.SetFoundingObstacle("a dump lies here")
+	g.run(5 * time.Second)
+	g.requireConverged()
+	require.Equal(t, PhaseMember, m.identity.Phase)
+}

@@ -19,6 +19,7 @@ import (
 	"diskv/internal/sys/input"
 	"diskv/server"
 	"diskv/server/join"
+	"diskv/server/node"
 	"diskv/server/redis"
 )
 
@@ -36,6 +37,7 @@ func (o *serveOptions) runCheck(cmd *cobra.Command) error {
 		o.warnOfRelativeArchive(opts.Archive)
 		if placed {
 			problems.Add(o.locate(checkOwner(&opts)))
+			problems.Add(node.CheckFounding(&opts))
 		}
 		problems.Add(o.checkAddresses(&opts))
 		if info, err := os.Stat(opts.Archive); err == nil && !info.IsDir() {

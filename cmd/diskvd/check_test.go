@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -184,7 +185,8 @@ func TestCommandLinesOfRedisNameTheRightFlag(t *testing.T) {
 }
 
 func TestNoWayToNameADirectoryHidesItsData(t *testing.T) {
-	t.Chdir(t.TempDir())
+	root := t.TempDir()
+	t.Chdir(root)
 	require.NoError(t, os.Mkdir("redis", 0o750))
 	writeFile(t, "redis/dump.rdb", "REDIS0011")
 	refuses := func(want string) {
@@ -192,7 +194,9 @@ func TestNoWayToNameADirectoryHidesItsData(t *testing.T) {
 		require.Contains(t, runNow(t, noEnv, "--check", "--dir", "redis").stdout, want)
 		require.Contains(t, runNow(t, noEnv, "--listen", "127.0.0.1:0", "--dir", "redis").stderr, want)
 	}
-	refuses("and then run diskvctl import")
+	refuses("import " + filepath.Join(root, "redis/from-redis/dump.rdb"))
+	require.Contains(t, runNow(t, noEnv, "--listen", "127.0.0.1:0", "--dir", "redis/diskv-data").stderr, "holds data of Redis")
+	require.NoError(t, os.Remove("redis/dump.rdb"))
 	require.NoError(t, os.Mkdir("redis/diskv-data", 0o750))
 	refuses("puts the data: give --dir redis/diskv-data")
 

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -14,10 +13,12 @@ import (
 	"syscall"
 
 	"diskv/cmd/internal/cli"
+	"diskv/datadir"
 	"diskv/internal/sys/conf"
 	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/input"
 	"diskv/server"
+	"diskv/server/join"
 )
 
 // Directives of Redis with a path. Redis runs in its dir, so a relative path starts there.
@@ -66,7 +67,7 @@ func hasSnapshot(dir string) bool {
 
 // readDir selects the data directory: dir itself if diskv has it alone, or else its subdirectory.
 func (o *serveOptions) readDir(f *configFile) error {
-	o.redisData = findRedisData(cmp.Or(f.workDir, "."), o.opts.Directives)
+	o.opts.RedisDir = f.workDir
 	if f.workDir == "" {
 		return nil
 	}
@@ -94,31 +95,16 @@ func (o *serveOptions) readDir(f *configFile) error {
 	return nil
 }
 
-// findRedisData returns the file or directory from which Redis would load its data, if there is one.
-func findRedisData(dir string, directives []conf.Directive) string {
-	values := map[string]string{"dbfilename": "dump.rdb", "appenddirname": "appendonlydir", "appendfilename": "appendonly.aof"}
-	for _, d := range directives {
-		values[d.Name] = strings.Join(d.Args, " ")
-	}
-	order := []string{"dbfilename", "appenddirname", "appendfilename"}
-	if strings.EqualFold(values["appendonly"], "yes") {
-		order = append(order[1:], order[0])
-	}
-	for _, name := range order {
-		if path := filepath.Join(dir, values[name]); values[name] != "" && exists(path) {
-			return path
-		}
-	}
-	return ""
-}
-
-// warnOfRedisData tells the operator of a new store how to load the data of Redis beside it.
+// warnOfRedisData says at once why an empty member that may still find its group will not found one.
 func (o *serveOptions) warnOfRedisData(opts server.Options, stderr io.Writer) {
-	path := cmp.Or(o.redisData, findRedisData(opts.Dir, nil))
-	if path == "" {
+	err := opts.Complete()
+	if err != nil || !opts.Joinable() || join.Needed(&opts) || !datadir.Unplaced(nil, opts.Dir) {
 		return
 	}
-	text := fmt.Sprintf("a new store is empty: %s holds data of Redis, and stays untouched: load it with diskvctl import %s", path, path)
+	text := opts.FoundingObstacle()
+	if text == "" {
+		return
+	}
 	opts.Logger.Warn(text)
 	if o.log.path != "" {
 		_, _ = fmt.Fprintln(cli.TextOnly(stderr), "diskvd:", text)

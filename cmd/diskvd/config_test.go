@@ -161,17 +161,25 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 			return replies
 		}
 
+		aside := filepath.Join(dir, "from-redis")
+		refused := runNow(t, noEnv, "--config", file)
+		require.Equal(t, cli.ExitFailure, refused.status)
+		require.Contains(t, refused.stderr, fmt.Sprintf("mkdir %s && mv %s %[1]s ;", aside, dump))
+		require.Contains(t, refused.stderr, fmt.Sprintf("diskvctl --addr unix:%s import %s/dump.rdb", socket, aside))
+		require.NoDirExists(t, filepath.Join(dir, "diskv-data"))
+		require.NoError(t, os.Mkdir(aside, 0o750))
+		require.NoError(t, os.Rename(dump, filepath.Join(aside, "dump.rdb")))
+
 		p := start(t, "--config", file)
 		require.Equal(t, "OK;allkeys-lru;900 1 60 10000;OK;OK;",
 			session("SET k v", "CONFIG GET maxmemory-policy", "CONFIG GET save", "CONFIG SET timeout 400 lfu-log-factor 7", "CONFIG REWRITE"))
-		require.Contains(t, p.stderr.String(), "diskvctl import "+dump)
 		if bubble.Real {
 			info, err := os.Stat(socket)
 			require.NoError(t, err)
 			require.EqualValues(t, 0o700, info.Mode().Perm())
 		}
 		for path, want := range map[string]string{
-			"pid": fmt.Sprintln(os.Getpid()), "log": `directives="daemonize save"`, "dump.rdb": "REDIS0011", "redis.conf": "timeout 400\r\nlfu-log-factor 7\r\n",
+			"pid": fmt.Sprintln(os.Getpid()), "log": `directives="daemonize save"`, "from-redis/dump.rdb": "REDIS0011", "redis.conf": "timeout 400\r\nlfu-log-factor 7\r\n",
 		} {
 			content, err := os.ReadFile(filepath.Join(dir, path))
 			require.NoError(t, err)
@@ -182,6 +190,7 @@ func TestNodeMovesIntoTheDirectoryOfRedis(t *testing.T) {
 		require.NoFileExists(t, filepath.Join(dir, "pid"))
 		require.FileExists(t, filepath.Join(dir, "diskv-data", "IDENTITY"))
 
+		writeFile(t, dump, "REDIS0011") // a store that exists starts beside it
 		p = start(t, "--config", file)
 		require.Equal(t, "v;400;", session("GET k", "CONFIG GET timeout"))
 		require.Empty(t, p.stderr.String())

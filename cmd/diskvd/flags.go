@@ -36,11 +36,10 @@ type serveOptions struct {
 	latecomer    bool          // see errLatecomer
 
 	// From the file of --config.
-	places    map[string]conf.Directive // of the flags that it has set
-	password  string                    // the first one of a sharded cluster
-	pidFile   string
-	redisData string // the path of a dump or an append-only file
-	madeDir   string // the directive dir, if the start makes it for a log or a socket
+	places   map[string]conf.Directive // of the flags that it has set
+	password string                    // the first one of a sharded cluster
+	pidFile  string
+	madeDir  string // the directive dir, if the start makes it for a log or a socket
 }
 
 // memberFlags defines the flags for a member of any group.

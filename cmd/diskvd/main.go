@@ -187,11 +187,8 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 		return err
 	}
 	defer o.closeLog()
-	_, used := identityOf(opts.Dir)
-	if !used {
-		o.warnOfRedisData(opts, cmd.ErrOrStderr())
-	}
-	if !used {
+	o.warnOfRedisData(opts, cmd.ErrOrStderr())
+	if _, used := identityOf(opts.Dir); !used {
 		if !q.awaitStored(cmd.Context(), opts.Logger) {
 			return nil
 		}

@@ -193,8 +193,9 @@ func (r *reader) facts() *Facts {
 		Disk: Disk{
 			Free: r.number("disk_free_bytes"), MinFree: r.number("disk_min_free_bytes"), Low: r.flag("disk_low"), InMemory: r.flag("disk_in_memory"),
 			LacksInodes:    r.flag("disk_lacks_inodes"),
-			SnapshotFailed: r.text("rdb_last_bgsave_status") == "err", SlowSyncs: r.flag("wal_syncs_slow"),
-			SyncP50: r.duration("wal_recent_sync_p50_usec", time.Microsecond), SyncP99: r.duration("wal_recent_sync_p99_usec", time.Microsecond),
+			SnapshotFailed: cmp.Or(r.text("snapshot_status"), r.text("rdb_last_bgsave_status")) == "err", // release 0.7 has only the second
+			SlowSyncs:      r.flag("wal_syncs_slow"),
+			SyncP50:        r.duration("wal_recent_sync_p50_usec", time.Microsecond), SyncP99: r.duration("wal_recent_sync_p99_usec", time.Microsecond),
 		},
 		Clients: Clients{
 			Connected: r.number("connected_clients"), Max: r.number("maxclients"), Fitting: r.number("maxclients_by_memory"),

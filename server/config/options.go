@@ -97,6 +97,7 @@ type Options struct {
 	Directives []Directive
 	ACLFile    string
 	ConfigFile string // the source of Directives, for CONFIG REWRITE
+	RedisDir   string // the directive dir of ConfigFile, where Redis would keep its data; see [Options.RedisData]
 
 	// Archive is the location of a continuous backup: a directory or s3://BUCKET/PREFIX.
 	Archive string

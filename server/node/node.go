@@ -135,6 +135,9 @@ type Node struct {
 // Open locks and checks the directory, and loads its data. The options must be complete.
 // The log calls onSync after each sync.
 func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)) (*Node, error) {
+	if err := CheckFounding(o); err != nil {
+		return nil, err
+	}
 	n := &Node{
 		opts: o, logger: o.Logger.With("group", o.Group, "member", o.Index), started: time.Now(),
 		inbox: newInbox(), headroom: newHeadroom(), alarm: alarm{setFor: never, wanted: never}, ended: make(chan struct{}),
@@ -153,6 +156,9 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 	n.replica, n.log, err = n.dir.Load()
 	if err == nil {
 		n.beganEmpty = n.dir.Identity().Phase == replica.PhaseForming
+		if n.beganEmpty {
+			n.replica.SetFoundingObstacle(o.FoundingObstacle())
+		}
 		if !o.Shardmaster() {
 			n.loadedKeys = n.RecoveredStore().Keys()
 			n.recallDeletions()

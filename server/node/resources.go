@@ -22,6 +22,7 @@ func (n *Node) watchResources() {
 			n.logger.Warn("free space is not known", "error", err)
 		}
 		known = err == nil
+		n.RenewObstacle()
 		verified, values := n.guard.Verified()
 		n.inbox.put(func(r *replica.Replica) {
 			r.FilesVerified(verified, values)

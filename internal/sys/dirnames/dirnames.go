@@ -11,6 +11,9 @@ import (
 // Subdirectory holds the data if the dir of a config file has other files, as that of Redis does.
 const Subdirectory = "diskv-data"
 
+// RedisAside begins the name of the directory into which an operator is told to move the data of Redis.
+const RedisAside = "from-redis"
+
 // foreignNames are the visible entries that file systems, filers and desktops put into any
 // directory, in lower case.
 var foreignNames = []string{
@@ -20,10 +23,10 @@ var foreignNames = []string{
 	"network trash folder", "temporary items", "icon\r",
 }
 
-// Foreign reports whether an entry belongs to its volume or to a home directory. It does not count as
+// Foreign reports whether an entry belongs to its volume, to a home directory or to Redis. It does not count as
 // content, and diskv leaves it alone. No file of diskv is hidden.
 func Foreign(name string) bool {
-	return strings.HasPrefix(name, ".") || slices.Contains(foreignNames, strings.ToLower(name))
+	return strings.HasPrefix(name, ".") || slices.Contains(foreignNames, strings.ToLower(name)) || OfRedis(name) || strings.HasPrefix(name, RedisAside)
 }
 
 // Preliminary reports whether diskv may create an entry before IDENTITY.
@@ -47,19 +50,15 @@ func CheckUnused(dir string, names []string) error {
 	if i < 0 {
 		return nil
 	}
-	sub := filepath.Join(dir, Subdirectory)
-	switch {
-	case slices.Contains(names, Subdirectory): // an empty directory would hide that data
+	if slices.Contains(names, Subdirectory) { // an empty directory would hide that data
 		return fmt.Errorf("data directory %s has no IDENTITY but holds %s, where the line dir of a config file puts the data: give --dir %s",
-			dir, Subdirectory, sub)
-	case slices.ContainsFunc(names, ofRedis):
-		return fmt.Errorf("data directory %s has no IDENTITY but holds data of Redis, which diskvd does not load:"+
-			" give an empty directory, such as --dir %s, and then run diskvctl import", dir, sub)
+			dir, Subdirectory, filepath.Join(dir, Subdirectory))
 	}
 	return fmt.Errorf("data directory %s has no IDENTITY but holds %s: it is not diskv's, or it has lost files;"+
 		" give an empty directory, or put the lost files back", dir, names[i])
 }
 
-func ofRedis(name string) bool {
+// OfRedis reports whether an entry looks like a dump or an append-only file.
+func OfRedis(name string) bool {
 	return name == "appendonlydir" || filepath.Ext(name) == ".rdb" || filepath.Ext(name) == ".aof"
 }

@@ -14,6 +14,7 @@ var formingCommands = []Command{
 }
 
 func (s *Service) form(c Conn, _ [][]byte) {
+	s.Node.RenewObstacle()
 	var err error
 	stopped := s.Node.Do(func(r *replica.Replica) { err = r.Form() })
 	switch {

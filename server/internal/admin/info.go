@@ -377,12 +377,14 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	if st.Saving {
 		current = int64((s.Node.Uptime() - st.Saves.Begun) / time.Second)
 	}
+	stale := s.staleFiles()
+	saves := okOr(!st.SavingFailed && stale == nil)
 	field(w, "loading", boolInt(st.Source.Copies.Awaited))
 	field(w, "async_loading", 0)
 	field(w, "rdb_changes_since_last_save", st.Unsaved)
 	field(w, "rdb_bgsave_in_progress", boolInt(st.Saving))
-	field(w, "rdb_last_save_time", s.lastSaved(st))
-	field(w, "rdb_last_bgsave_status", okOr(!st.SavingFailed))
+	field(w, "rdb_last_save_time", s.lastSaved(st, stale))
+	field(w, "rdb_last_bgsave_status", saves)
 	field(w, "rdb_last_bgsave_time_sec", last)
 	field(w, "rdb_current_bgsave_time_sec", current)
 	field(w, "rdb_saves", st.Saves.Count)
@@ -404,8 +406,9 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	field(w, "aof_delayed_fsync", 0) // no reply leaves before its sync
 	field(w, "aof_current_size", st.Snapshot.Size+st.LogSize)
 	field(w, "aof_base_size", st.Snapshot.Size)
-	field(w, "aof_last_bgrewrite_status", okOr(!st.SavingFailed))
+	field(w, "aof_last_bgrewrite_status", saves)
 	field(w, "aof_last_write_status", "ok") // the process ends after a failed write
+	field(w, "snapshot_status", okOr(!st.SavingFailed))
 	field(w, "wal_bytes", st.LogSize)
 	field(w, "wal_bytes_since_snapshot", st.LogBytes)
 	field(w, "snapshot_slot", st.Snapshot.Slot)

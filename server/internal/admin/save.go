@@ -2,11 +2,14 @@ package admin
 
 import (
 	"errors"
+	"fmt"
+	"os"
 	"strings"
 	"sync"
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/sys/redisdata"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -34,12 +37,35 @@ func (s *Service) lastSave(c Conn, _ [][]byte) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
-	replyInt(c, s.lastSaved(st))
+	replyInt(c, s.lastSaved(st, s.staleFiles()))
 }
 
-// lastSaved returns the Unix time of LASTSAVE. Backup scripts wait until it rises, also if nothing was new.
-func (s *Service) lastSaved(st node.Status) int64 {
+// lastSaved returns the Unix time of LASTSAVE. Backup scripts wait until it rises, also if nothing was new. Then they
+// copy the dump, so the time of a stale one counts.
+func (s *Service) lastSaved(st node.Status, stale redisdata.Files) int64 {
+	for _, path := range stale {
+		if info, err := os.Stat(path); err == nil {
+			return info.ModTime().Unix()
+		}
+	}
 	return max(s.Node.LastSaved(st).Unix(), s.confirmed.at(&st.Files))
+}
+
+// staleFiles returns the files of Redis that a backup job would copy after a save, although no save renews them.
+func (s *Service) staleFiles() redisdata.Files {
+	name, _ := s.texts.get("dbfilename")
+	return s.opts.RedisData(name)
+}
+
+// checkNoStaleFiles returns the error of a request to save while there are [Service.staleFiles].
+func (s *Service) checkNoStaleFiles() error {
+	stale := s.staleFiles()
+	if stale == nil {
+		return nil
+	}
+	move, _ := stale.MoveAside()
+	return fmt.Errorf("%s holds old data of Redis, and diskv never writes that file: back up with diskvctl backup or redis-cli --rdb, "+
+		"and move it aside: %s", stale[0], move)
 }
 
 // confirmation counts a request to save that has found nothing new as a save, once a scrub has verified the snapshot.
@@ -81,6 +107,9 @@ var errSaving = errors.New("a snapshot is being written")
 
 // beginSave has a snapshot written, or the present one verified.
 func (s *Service) beginSave() (request saving, err error) {
+	if err := s.checkNoStaleFiles(); err != nil {
+		return request, err
+	}
 	var current, taking bool
 	err = s.Node.Do(func(r *replica.Replica) {
 		st := r.Status()

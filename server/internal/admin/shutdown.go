@@ -41,7 +41,18 @@ func (s *Service) shutdown(c Conn, args [][]byte) {
 	case !enabledFor(clients, c.RemoteAddr()):
 		c.Fail("ERR SHUTDOWN is not allowed for this connection, because enable-shutdown-command is " + clients +
 			": send SIGTERM to diskvd, or start it with another --enable-shutdown-command")
+	case given["SAVE"] && !given["FORCE"]:
+		s.stopUnlessStale(c)
 	default:
 		c.StopMember()
 	}
+}
+
+// stopUnlessStale implements SHUTDOWN SAVE, after which an operator expects the data in the dump.
+func (s *Service) stopUnlessStale(c Conn) {
+	if err := s.checkNoStaleFiles(); err != nil {
+		c.Fail("ERR " + err.Error())
+		return
+	}
+	c.StopMember()
 }
