@@ -128,3 +128,34 @@ func TestACopyWithoutRoomBesideTheOldKeysWaitsOnDisk(t *testing.T) {
 		require.Equal(t, []string{"0", "120"}, c.pipeline("EXISTS old", "DBSIZE"))
 	})
 }
+
+func TestASourceThatRestartsEmptyErasesNoStandby(t *testing.T) {
+	for name, restarted := range map[string]struct{ info, records string }{
+		"an empty copy":          {"role:master", ""},
+		"writes after its start": {"uptime_in_seconds:0\r\nrdb_last_load_keys_loaded:0\r\naof_enabled:0", "\x00\x03new\x01v"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				g, source := startGroup(t, 1), newScriptedSource(t)
+				c := g.dial(0)
+				require.Equal(t, "OK", c.do(source.replicaOf()))
+				source.accept()
+				source.copy("\x00\x01k\x01v")
+				source.wait()
+
+				require.NoError(t, source.conn.Close())
+				source.texts = map[string]string{"INFO": restarted.info}
+				source.accept()
+				source.copyOf("another", restarted.records)
+				require.Contains(t, awaitInfo(c, "source_state:stopped"), "the source has begun again without data")
+				require.Equal(t, `"v"`, c.do("GET k"))
+
+				require.Equal(t, []string{"OK", "OK"}, c.pipeline("REPLICAOF NO ONE", source.replicaOf()))
+				source.accept()
+				source.copyOf("another", restarted.records)
+				source.wait()
+				require.Equal(t, "nil", c.do("GET k"))
+			})
+		})
+	}
+}

@@ -90,10 +90,13 @@ func (s *scriptedSource) write(text string) {
 }
 
 // copy answers PSYNC with an RDB of these records, which a mark ends.
-func (s *scriptedSource) copy(records string) {
+func (s *scriptedSource) copy(records string) { s.copyOf("id", records) }
+
+// copyOf is copy for a replication id.
+func (s *scriptedSource) copyOf(id, records string) {
 	mark := strings.Repeat("m", 40)
 	s.offset = 1000
-	s.write("\n+FULLRESYNC id 1000\r\n\n\n$EOF:" + mark + "\r\nREDIS0009" + records + "\xff" + strings.Repeat("\x00", 8) + mark)
+	s.write("\n+FULLRESYNC " + id + " 1000\r\n\n\n$EOF:" + mark + "\r\nREDIS0009" + records + "\xff" + strings.Repeat("\x00", 8) + mark)
 }
 
 // stream sends commands.

@@ -210,6 +210,13 @@ func TestFollowingSurvivesTheDeathOfTheSource(t *testing.T) {
 	primary.run(t)
 	require.NoError(t, db.Set(ctx, "other", large, 0).Err())
 	s.follow(primary.Addr)
+	s.await("source_state", equalTo("stopped")) // it has started without its data
+	require.Equal(t, "4", s.ask("DISKV.DB", "3", "GET", "n"))
+
+	require.NoError(t, process.Await(patiently(t), "the end of the fork for the copy", func() error { return db.Save(ctx).Err() }))
+	primary.Kill()
+	primary.run(t)
+	s.follow(primary.Addr)
 	s.await("source_full_copies", equalTo("2"))
 	s.await("source_copy_cause", func(cause string) bool { return cause != "" })
 	s.awaitEqual(&redis.Options{Addr: primary.Addr})

@@ -8,6 +8,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/resp"
@@ -21,6 +22,11 @@ const markBytes = 40
 
 // copy stages the RDB of a full sync, and lets it replace the data.
 func (c *connection) copy(at upstream.Position) error {
+	if c.info.startedEmptyAfter(time.UnixMilli(c.state.HeardAt)) {
+		if err := c.checkEmptied(at); err != nil {
+			return err
+		}
+	}
 	if c.indexes.expected {
 		_ = c.indexes.settle() // as close to the moment of the copy as possible
 	}
@@ -76,6 +82,11 @@ func (c *connection) stage(file io.Reader, at upstream.Position) error {
 	}
 	if err != nil {
 		return final{fmt.Errorf("in the full copy, %w", err)}
+	}
+	if !s.hasData {
+		if err := c.checkEmptied(at); err != nil {
+			return err
+		}
 	}
 	if len(c.info) > 0 {
 		c.ahead.Store(max(c.ahead.Load(), at.Offset))
@@ -145,6 +156,7 @@ type stager struct {
 	keys     int64 // at the source, as an estimate of the whole
 	db       int   // selected in the copy
 	streamDB int64 // selected in the stream; a source that is a replica names it
+	hasData  bool
 	failure  error // of the link
 }
 
@@ -155,6 +167,7 @@ func (s *stager) Read(b []byte) (int, error) {
 }
 
 func (s *stager) Command(db int, args [][]byte) error {
+	s.hasData = true
 	steps := &s.link.steps
 	if db != s.db {
 		s.db = db
