@@ -103,6 +103,11 @@ func TestTheLastMessageOfADeadMemberReachesAllSubscribersOnce(t *testing.T) {
 
 		toSubscriber(labelOf(1, 5), "behind a lost one")
 		s.requireClosed()
+
+		s = g.subscriber(0, "SUBSCRIBE a")
+		require.Equal(t, "0", toSubscriber(labelOf(1, 4), "too late"))
+		toSubscriber(labelOf(1, 6), "next")
+		s.awaitPayload("next")
 	})
 }
 
@@ -172,6 +177,9 @@ func TestAMessageInFlightOutlastsAnOutageLikeAWrite(t *testing.T) {
 		far.do("SUBSCRIBE a")
 		require.NoError(t, c.Send("PUBLISH", "a", "first"))
 		far.awaitPayload("first") // its member has fetched the message, but the publisher cannot know that
+		if !bubble.Real {
+			time.Sleep(g.opts[0].Replica.RequestTimeout) // a write waits twice as long
+		}
 		reopen()
 		require.Equal(t, "2", c.receive())
 		require.Equal(t, "2", c.do("PUBLISH a second"))
@@ -184,7 +192,7 @@ func TestAMessageInFlightOutlastsAnOutageLikeAWrite(t *testing.T) {
 func TestAMemberWithoutAMajorityHoldsMessagesAndClosesItsSubscribers(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout = 3 * time.Second })
+		g := startGroup(t, 3, func(o *server.Options) { o.Replica.RequestTimeout = 2 * time.Second })
 		c, s := g.dial(0), g.subscriber(0, "SUBSCRIBE a")
 		g.stop(1)
 		g.stop(2)

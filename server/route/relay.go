@@ -137,11 +137,11 @@ func (r *receipt) vote(index int, arrived bool) {
 // relayPatience is the longest time that a client waits for a silent member.
 func (rt *Router) relayPatience() time.Duration { return rt.opts.Replica.RequestTimeout / 10 }
 
-// BeginRelay sends messages to members, for their own subscribers. It never blocks. await returns what has become of each message.
-func (rt *Router) BeginRelay(envelopes []Envelope) (await func() []Delivery) {
+// BeginRelay sends messages to members, for their own subscribers. It never blocks. await returns what has become of each message,
+// at about the deadline at the latest.
+func (rt *Router) BeginRelay(envelopes []Envelope, deadline time.Time) (await func() []Delivery) {
 	r, addrs := rt.queueAwaited(envelopes)
 	return func() []Delivery {
-		deadline := time.Now().Add(rt.opts.Replica.RequestTimeout)
 		rt.awaitMembers(r.done, func() []string { return rt.relays.owing(addrs, r) })
 		for _, addr := range rt.relays.markLate(addrs, r) {
 			rt.noteSilence(addr)

@@ -72,10 +72,8 @@ func (rt *Router) LacksMajority() bool {
 	return len(rt.Answering(connected)) < needed
 }
 
-// AwaitMajority waits while this member lacks one, for as long as a write would wait for a leader. It returns false if that was in
-// vain, or if the client has given up.
-func (rt *Router) AwaitMajority(givenUp func() bool) bool {
-	deadline := time.Now().Add(rt.opts.Replica.RequestTimeout)
+// AwaitMajority waits while this member lacks one. It returns false at the deadline, or if the client has given up.
+func (rt *Router) AwaitMajority(deadline time.Time, givenUp func() bool) bool {
 	for rt.LacksMajority() {
 		select {
 		case <-time.After(lookInterval):

@@ -245,7 +245,7 @@ func (b *broker) deliver(label resume.Label, channel, payload string) {
 }
 
 func (b *broker) take(m resume.Message) {
-	if b.ring.Has(m.ID) {
+	if isNext := b.ring.Arrive(m.ID); !isNext {
 		return
 	}
 	b.lose(m.Previous())

@@ -18,6 +18,19 @@ func TestOnlyASourceThatStandsStillIsOverdue(t *testing.T) {
 	require.Empty(t, r.Overdue(nil))
 }
 
+func TestALateMessageFollowsNoLaterOne(t *testing.T) {
+	r, _ := keeping()
+	r.Pass(plain(peer, 10))
+	require.False(t, r.Arrive(plain(peer, 7)))
+	require.True(t, r.Arrive(plain(peer, 8)), "it was on its way")
+	require.False(t, r.Arrive(plain(peer, 8)))
+	publish(r, plain(peer, 11), "a")
+	require.False(t, r.Arrive(plain(peer, 9)))
+	r.Lose(plain(peer, 13))
+	require.False(t, r.Arrive(plain(peer, 12)), "the subscribers of its time are gone")
+	require.True(t, r.Arrive(plain(peer, 14)))
+}
+
 func numbersBehind(r *Ring, id ID, bytes int) (from uint64, numbers []uint64) {
 	id, messages := r.Behind(id, bytes)
 	for _, m := range messages {

@@ -40,6 +40,8 @@ type source struct {
 	aged     Seq   // dropped, when the traces last aged
 	heard    int64 // tick of its last sign of life
 	lag      lag
+	// coming is the last message that has come, while those from there to Missed may still be on their way; nil: none is expected.
+	coming *Seq
 
 	abandoned []Span // in ascending order; only of the member's own sources
 }
@@ -118,10 +120,31 @@ func (r *Ring) Next(name Source) ID {
 // Lacks reports whether the ring has yet to come as far as a message.
 func (r *Ring) Lacks(id ID) bool { return r.Latest(id.Source).Before(id.Seq) }
 
-// Has reports whether the ring has got a message since its last loss. Those of the log come only once.
+// Has reports whether the ring has got a message since its last loss.
 func (r *Ring) Has(id ID) bool {
 	s := r.find(id.Source)
-	return s != nil && id.Source != Log && s.Missed.Before(id.Seq) && !s.Latest.Before(id.Seq)
+	return s != nil && s.Missed.Before(id.Seq) && !s.Latest.Before(id.Seq)
+}
+
+// Arrive notes that a message has come, and returns whether it is the next one for the subscribers. Those of the log always are.
+func (r *Ring) Arrive(id ID) (isNext bool) {
+	if id.Source <= Log || r.Lacks(id) {
+		return true
+	}
+	s := r.source(id.Source)
+	if s.coming == nil || !s.coming.Before(id.Seq) {
+		return false
+	}
+	*s.coming = id.Seq
+	return true
+}
+
+// Pass is [Ring.Lose] for messages that may merely be on their way. Subscribers still get those that come before any later one.
+func (r *Ring) Pass(id ID) {
+	s := r.source(id.Source)
+	coming := cmp.Or(s.coming, new(s.Latest.Seq))
+	r.Lose(id)
+	s.coming = coming
 }
 
 // Lose notes that a source has come as far as id. The messages that the ring has not got by now are missed.
@@ -131,6 +154,7 @@ func (r *Ring) Lose(id ID) {
 		s.Progress = Progress{Latest: id, Missed: id.Seq}
 		s.dropped = id.Seq
 		s.untraced = id.Seq
+		s.coming = nil
 		r.version++
 		r.news = true
 	}
@@ -155,6 +179,7 @@ func (r *Ring) Add(m Message, limit int64) {
 		return
 	}
 	s.Latest = m.ID
+	s.coming = nil
 	s.heard = r.ticks
 	r.version++
 	if !r.Keeps() {

@@ -82,9 +82,9 @@ type Router interface {
 	Answering(addrs []string) []string
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskOnce(paxos.ReplicaID, [][]byte) (resp.Value, error)
-	BeginRelay([]route.Envelope) (await func() []route.Delivery)
+	BeginRelay([]route.Envelope, time.Time) (await func() []route.Delivery)
 	LacksMajority() bool
-	AwaitMajority(givenUp func() bool) bool
+	AwaitMajority(deadline time.Time, givenUp func() bool) bool
 	RelayLater(addrs []string, command []byte)
 
 	HasPrograms() bool

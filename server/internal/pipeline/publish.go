@@ -92,27 +92,28 @@ func (e *executor) deliver(messages []*request) {
 	// should usually win, as in Redis.
 	runtime.Gosched()
 	fromProxy := messages[0].Message != nil
+	deadline := time.Now().Add(2 * e.member.Options.Replica.RequestTimeout) // as for a write without a leader
 	switch {
 	case e.session.Forwarded:
 		e.deliverRelayed(messages)
 	case e.member.Router.LacksMajority():
-		e.deliverAfterOutage(messages)
+		e.deliverAfterOutage(messages, deadline)
 	case fromProxy && e.conn.Gone(): // it sends them to the next member
 		e.refuseMessages(messages)
 	default:
-		e.deliverOwn(messages)
+		e.deliverOwn(messages, deadline)
 	}
 }
 
 // deliverAfterOutage holds messages like writes. They would reach only the subscribers of this member.
-func (e *executor) deliverAfterOutage(messages []*request) {
+func (e *executor) deliverAfterOutage(messages []*request, deadline time.Time) {
 	begun := time.Now()
 	givenUp := func() bool { return (e.session.Relay || time.Since(begun) >= relay.GivesUpAfter) && e.conn.Gone() }
 	stop := e.conn.AwaitOthers()
-	ended := e.member.Router.AwaitMajority(givenUp)
+	ended := e.member.Router.AwaitMajority(deadline, givenUp)
 	stop()
 	if ended {
-		e.deliverOwn(messages)
+		e.deliverOwn(messages, deadline)
 	} else {
 		e.refuseMessages(messages)
 	}
@@ -156,7 +157,7 @@ func (e *executor) deliverRelayed(messages []*request) {
 }
 
 // deliverOwn delivers the messages of a client, and waits for the other members.
-func (e *executor) deliverOwn(messages []*request) {
+func (e *executor) deliverOwn(messages []*request, deadline time.Time) {
 	router := e.member.Router
 	others := router.Siblings()
 	if messages[0].kind == publications || router.View().SharesShardChannels() {
@@ -185,7 +186,7 @@ func (e *executor) deliverOwn(messages []*request) {
 		}
 		return
 	}
-	await := router.BeginRelay(envelopes(others, leader, messages, labels))
+	await := router.BeginRelay(envelopes(others, leader, messages, labels), deadline)
 	publisher.End()
 	for i, delivery := range await() {
 		if e.session.CountsAll() {

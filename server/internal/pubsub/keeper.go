@@ -113,8 +113,10 @@ func (k *keeper) lose(id resume.ID) {
 		k.ring.Introduce(id.Source)
 		k.reportNews() // a cursor notices only the losses of a source that it has
 		k.dropDirect()
+		k.ring.Lose(id)
+	} else {
+		k.ring.Pass(id)
 	}
-	k.ring.Lose(id)
 	k.reportNews()
 }
 
@@ -237,7 +239,7 @@ func (k *keeper) mark(label resume.Label, caused push.Moment) {
 
 // admit notes the arrival of a message, and returns whether the subscribers get it. It first tells them what they have missed.
 func (k *keeper) admit(label resume.Label) bool {
-	if k.ring.Has(label.ID) { // it was fetched while it was on its way
+	if isNext := k.ring.Arrive(label.ID); !isNext { // it was fetched or given up while it was on its way
 		return false
 	}
 	k.lose(label.Previous())

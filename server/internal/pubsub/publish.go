@@ -76,6 +76,9 @@ func (b *Broker) deliver(p *posted) Outcome {
 	if p.crossing.ID.Source != resume.Unnamed {
 		k.addCrossing(d.Message, p.crossing)
 	}
+	if d.Copy && d.ID.Source != resume.Unnamed && !k.ring.Has(d.ID) { // it has come too late for everybody
+		d.receivers = 0
+	}
 	return Outcome{Receivers: d.receivers, IsCopy: d.Copy}
 }
 
