@@ -128,6 +128,13 @@ func TestTheMessagesOfAPublisherThatMovesKeepTheirOrder(t *testing.T) {
 		for _, payload := range []string{"2", "3", "4"} {
 			s.awaitPayload(payload)
 		}
+		toWitness(turn(labelOf(2, 1), 4), "4")
+		toWitness(turn(labelOf(2, 2), 5), "5")
+		toWitness(turn(labelOf(1, 3), 6), "6") // its source comes first in the sightings
+		toWitness(turn(labelOf(2, 3), 7), "7")
+		for _, payload := range []string{"5", "6", "7"} {
+			s.awaitPayload(payload)
+		}
 		toSubscriber(turn(labelOf(3, 1), 1), "1")
 		s.requireClosed()
 	})

@@ -156,17 +156,42 @@ func (r *Recovery) fetchFromAll(id resume.ID) {
 	r.fetch(id, slices.Concat(answering, silent))
 }
 
-// fetch delivers the messages of a source up to id, as far as some members still have them.
+// fetch delivers the messages of a source up to id, as far as some members still have them. A publisher that has moved may have earlier
+// messages in other sources, which come first.
 func (r *Recovery) fetch(id resume.ID, addrs []string) {
+	if waits := r.fetchSource(id, addrs, inTurn); !waits {
+		return
+	}
+	seen, witnesses := r.askSightings()
+	for advanced := true; advanced; {
+		advanced = false
+		for _, s := range seen {
+			before := r.latest(s.Latest.Source)
+			r.fetchSource(s.Latest, witnesses, inTurn)
+			advanced = advanced || r.latest(s.Latest.Source) != before
+		}
+	}
+	r.fetchSource(id, addrs, anyTurn) // the missing turns were refused, or are lost
+}
+
+// turnRule says whether a fetched message waits for the earlier ones of its publisher.
+type turnRule bool
+
+const inTurn, anyTurn turnRule = true, false
+
+// fetchSource is fetch within one source. It returns true if it has stopped at a message that waits.
+func (r *Recovery) fetchSource(id resume.ID, addrs []string, rule turnRule) (waits bool) {
 	latest := r.latest(id.Source)
-	for len(addrs) > 0 && latest.Before(id.Seq) {
-		r.take(r.peers.AskPatiently(addrs[0], [][]byte{[]byte("DISKV.MEMBER"), []byte("MESSAGES"), latest.Append(nil)}))
+	for len(addrs) > 0 && latest.Before(id.Seq) && !waits {
+		reply := r.peers.AskPatiently(addrs[0], [][]byte{[]byte("DISKV.MEMBER"), []byte("MESSAGES"), latest.Append(nil)})
+		waits = r.take(reply, rule)
 		before := latest
 		latest = r.latest(id.Source)
 		if latest == before {
 			addrs = addrs[1:]
 		}
 	}
+	return waits && latest.Before(id.Seq)
 }
 
 func (r *Recovery) latest(source resume.Source) (id resume.ID) {
@@ -209,30 +234,35 @@ func commandOf(shard bool) []byte {
 	return []byte("PUBLISH")
 }
 
-// take delivers the messages of such a reply. It ignores any other.
-func (r *Recovery) take(reply resp.Value) {
+// take delivers the messages of such a reply, and ignores any other. It returns true if it has stopped at a message that waits.
+func (r *Recovery) take(reply resp.Value, rule turnRule) (waits bool) {
 	if len(reply.Elems) == 0 {
-		return
+		return false
 	}
 	from, err := resume.ParseID(reply.Elems[0].Str)
 	if err != nil || from.Source < resume.FirstProcess {
-		return
+		return false
 	}
-	b := r.broker
+	b, k := r.broker, r.broker.keeper
 	b.lock()
 	defer b.mu.Unlock()
-	b.keeper.ring.Skip(from)
+	k.ring.Skip(from)
 	for fields := reply.Elems[1:]; len(fields) >= messageFields; fields = fields[messageFields:] {
 		label, err := resume.ParseLabel(fields[0].Str)
 		if err != nil || label.ID.Source != from.Source {
-			return
+			return false
+		}
+		if !k.ring.Lacks(label.ID) {
+			continue
+		}
+		if rule == inTurn && k.turns.Skips(label.Turn) {
+			return true
 		}
 		p := kv.Publication{Scope: kv.ToCluster, Channel: fields[2].Str, Payload: fields[3].Str}
 		if bytes.Equal(fields[1].Str, commandOf(true)) {
 			p.Scope = kv.ToShard
 		}
-		if b.keeper.ring.Lacks(label.ID) {
-			b.deliver(&posted{Publication: p, label: label, at: push.Now()})
-		}
+		b.deliver(&posted{Publication: p, label: label, at: push.Now()})
 	}
+	return false
 }
