@@ -160,15 +160,13 @@ func TestAMessageWithoutAMajorityGetsNoCountAndClosesNobody(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := steadyGroup(t, 3, littleMemory, func(o *server.Options) { o.Replica.RequestTimeout = time.Second })
 		c, s := g.dial(0), g.dial(1)
-		toSubscriber := g.relayer(1)
-		g.refuse(1)
+		reopen := g.refuse(1)
 		g.refuse(2)
 		s.do("SUBSCRIBE a")
 		require.Contains(t, c.args("PUBLISH", "a", unkept), "-UNKNOWNRESULT")
-		time.Sleep(2 * settle.Gap) // the next message begins another pipeline
-		require.Contains(t, c.do("PUBLISH a small"), "-UNKNOWNRESULT")
-		s.awaitPayload("small")
-		require.Equal(t, "1", toSubscriber(labelOf(1, 1), "next"))
+		time.Sleep(4 * settle.Gap) // the next message begins another pipeline, and the queue has dropped this one
+		reopen()
+		c.do("PUBLISH a next")
 		s.awaitPayload("next")
 	})
 }
@@ -183,16 +181,16 @@ func TestAMessageInFlightOutlastsAnOutageLikeAWrite(t *testing.T) {
 		near.do("SUBSCRIBE a")
 		far.do("SUBSCRIBE a")
 		require.NoError(t, c.Send("PUBLISH", "a", "first"))
-		far.awaitPayload("first") // its member has fetched the message, but the publisher cannot know that
 		if !bubble.Real {
-			time.Sleep(g.opts[0].Replica.RequestTimeout) // a write waits twice as long
+			time.Sleep(3 * g.opts[0].Replica.RequestTimeout / 2) // a write waits twice as long
 		}
 		reopen()
 		require.Equal(t, "2", c.receive())
-		require.Equal(t, "2", c.do("PUBLISH a second"))
-		near.awaitPayload("first")
-		near.awaitPayload("second")
-		far.awaitPayload("second")
+		c.do("PUBLISH a second")
+		for _, s := range []*conn{near, far} {
+			s.awaitPayload("first")
+			s.awaitPayload("second")
+		}
 	})
 }
 

@@ -25,6 +25,7 @@ var tableUsers = map[string]string{
 	"internal/data/jsonpath/pattern.go":   "refuses the expressions that need a table",
 	"internal/redis/rdb/dialect.go":       "reads the version of another server",
 	"internal/redis/rdb/file.go":          "reads files, and the log has only payloads",
+	"internal/redis/resume/workers.go":    "matches the patterns of subscribers, which no log has",
 	"internal/state/upstream/stream.go":   "reads the stream before it is logged",
 }
 

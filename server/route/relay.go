@@ -366,6 +366,14 @@ func (all *relays) keepNeeded(to *relay) {
 	to.queue = needed
 }
 
+// ReachesMajority reports whether enough voters have taken this member's last messages in time.
+func (rt *Router) ReachesMajority() bool {
+	voters, needed := rt.View().otherVoters()
+	rt.relays.mu.Lock()
+	defer rt.relays.mu.Unlock()
+	return rt.relays.countTimely(voters) >= needed
+}
+
 func (all *relays) close() {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -102,6 +102,9 @@ func (r *Ring) Keeps() bool { return r.ticks < r.wantedUntil }
 // Own returns the ID of the last plain message that was published at this member.
 func (r *Ring) Own() ID { return r.sources[0].Latest }
 
+// IsOwn reports whether a source is one of this member's.
+func (r *Ring) IsOwn(name Source) bool { return name.WithinGroup() == r.Own().Source.WithinGroup() }
+
 // Latest returns the last message of a source that the ring has got or missed.
 func (r *Ring) Latest(name Source) ID {
 	if s := r.find(name); s != nil {
@@ -212,8 +215,7 @@ func (r *Ring) Tick(limit int64) {
 		r.held = 0
 	}
 	for _, s := range r.sources {
-		isOwn := s.Latest.Source.WithinGroup() == r.Own().Source.WithinGroup()
-		if isOwn || !s.Latest.Source.isProcess() { // a log never ends
+		if r.IsOwn(s.Latest.Source) || !s.Latest.Source.isProcess() { // a log never ends
 			s.heard = r.ticks
 		}
 	}

@@ -30,6 +30,7 @@ type Peers interface {
 	AskMembers(addrs []string, args [][]byte) []resp.Value
 	AskPatiently(addr string, args [][]byte) resp.Value
 	LacksMajority() bool
+	ReachesMajority() bool
 }
 
 // fetchBytes is the size at which a reply with messages is full.
@@ -168,7 +169,8 @@ func (r *Recovery) fetch(id resume.ID, addrs []string) {
 		for _, s := range seen {
 			before := r.latest(s.Latest.Source)
 			r.fetchSource(s.Latest, witnesses, inTurn)
-			advanced = advanced || r.latest(s.Latest.Source) != before
+			after := r.latest(s.Latest.Source)
+			advanced = advanced || after != before
 		}
 	}
 	r.fetchSource(id, addrs, anyTurn) // the missing turns were refused, or are lost
@@ -200,12 +202,15 @@ func (r *Recovery) latest(source resume.Source) (id resume.ID) {
 }
 
 // AppendSightings appends the reply to DISKV.MEMBER SIGHTINGS, and keeps the messages of the next seconds for the member that asks.
+//
+// A member whose messages reach no majority leaves out its own. They may wait for longer than it keeps them, and have no count yet.
 func (r *Recovery) AppendSightings(dst []byte) []byte {
-	k := r.broker.keeper
+	k, reaches := r.broker.keeper, r.peers.ReachesMajority()
 	r.broker.lock()
 	defer r.broker.mu.Unlock()
 	k.keep()
-	return resp.AppendBulk(dst, resume.AppendSightings(nil, k.ring.Sightings()))
+	seen := slices.DeleteFunc(k.ring.Sightings(), func(s resume.Sighting) bool { return !reaches && k.ring.IsOwn(s.Latest.Source) })
+	return resp.AppendBulk(dst, resume.AppendSightings(nil, seen))
 }
 
 // messageFields is the number of elements for each message in the reply to DISKV.MEMBER MESSAGES: its label, PUBLISH or SPUBLISH, its
