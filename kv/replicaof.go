@@ -203,18 +203,6 @@ func (r *replicaOf) image() replicaOfImage {
 	return m
 }
 
-// HidePasswords overwrites the passwords of the source and its Sentinels, and the notes of a move, which repeat them. A restore
-// forgets the source, so a backup needs none of them. Their lengths stay, because the size of the state must be equal in a replay.
-func (m *Image) HidePasswords() {
-	if m.level < release.BackupsWithoutPasswords {
-		return
-	}
-	r := &m.replicaOf
-	for _, secret := range []*string{&r.link.Login.Password, &r.move.Sentinels.Login.Password, &r.move.Notes} {
-		*secret = strings.Repeat("x", len(*secret))
-	}
-}
-
 // write adds the records of the source and of the move, unless the group has never had one, and those of the copy.
 func (m *replicaOfImage) write(w *image.Writer) {
 	if m.link != (upstream.State{}) {
@@ -384,14 +372,6 @@ func changeLogin(c *command.Call) {
 	}
 	c.Space.AddEffect(keyspace.Checksum(c.Args[1], nil)) // digests appear in logs, so the value stays out
 	c.OK()
-}
-
-// WithoutSecrets returns the arguments of a command as logs and tools may show them.
-func WithoutSecrets(args [][]byte) [][]byte {
-	if spec, ok := Find(args); !ok || spec.Flags&command.Secret == 0 || len(args) < 3 {
-		return args
-	}
-	return append(args[:2:2], []byte("(redacted)"))
 }
 
 // errorText returns the text of an error reply, or nothing for another reply.

@@ -78,7 +78,7 @@ type Options struct {
 	UndoTime time.Duration
 
 	// OnApplied, if not nil, sees each applied entry, also during the replay. It must not block.
-	OnApplied func(e paxos.Entry, after Position)
+	OnApplied func(e paxos.Entry, after Position, level release.Level)
 	// OnOptions, if not nil, precedes OnApplied if the options of the group have changed.
 	OnOptions func(*groupopt.Stored)
 	// LeastDatabases, if not nil, returns the number of databases that the keys need. No flag sets a lower one.

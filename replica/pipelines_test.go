@@ -63,7 +63,7 @@ func numberingAt(t *testing.T, level release.Level) *rig {
 func (g *rig) framesOf(commands ...string) (replies []string, frames int) {
 	g.t.Helper()
 	f := g.followers()[0]
-	g.leader().r.opts.OnApplied = func(e paxos.Entry, _ Position) {
+	g.leader().r.opts.OnApplied = func(e paxos.Entry, _ Position, _ release.Level) {
 		b, err := readFrames(e.Value, nil)
 		require.NoError(g.t, err)
 		frames = max(frames, len(b.Commands))

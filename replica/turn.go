@@ -247,7 +247,7 @@ func (r *Replica) endEntry(e paxos.Entry) {
 	r.publishOptions()
 	if r.opts.OnApplied != nil {
 		h := r.headerAt(e.Slot)
-		r.opts.OnApplied(e, h.Position())
+		r.opts.OnApplied(e, h.Position(), h.Level)
 	}
 	r.receipts.noteSlot(e.Slot, x.batch.Origin)
 	if p := r.proposals.waiting[e.Slot]; p != nil {

@@ -10,6 +10,8 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
+	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/server"
 	"diskv/tests/bubble"
 )
@@ -49,5 +51,42 @@ func TestArchiveOutlivesAWrongLeader(t *testing.T) {
 		require.NotZero(t, state.BaseSlot)
 		require.Equal(t, 2, state.Machine.(datadir.Store).Keys())
 		require.NoFileExists(t, filepath.Join(h.Location(), "HEAD"))
+	})
+}
+
+func TestAnArchiveLacksThePasswordsOfTheSource(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		source, _ := answering(t, func(string) string { return "" })
+		g := steadyGroup(t, 3, func(o *server.Options) { o.Archive = location })
+		c := g.dial(g.follower())
+		awaitArchive := func() {
+			require.Eventually(t, func() bool {
+				s, err := g.nodes[g.leader()].Status()
+				return err == nil && s.Archive.Slot == s.Applied
+			}, patience, 20*time.Millisecond)
+		}
+		c.eventually("DISKV.MIGRATE", "\\x00", true) // the member has the feature level
+		awaitArchive()
+		login := upstream.Login{Password: "sesame"}
+		start := switchover.Edit{Phase: switchover.Following, Source: source, Login: login, Notes: "sesame", Sentinels: switchover.Sentinels{Login: login}}
+		require.Equal(t, "OK", c.do("CONFIG SET masteruser mover masterauth sesame"))
+		require.Equal(t, "OK", c.args("DISKV.MIGRATE", string(start.Append(nil))))
+		awaitArchive()
+
+		h, err := archive.Find(t.Context(), location)
+		require.NoError(t, err)
+		var log []byte
+		require.NoError(t, h.Entries(t.Context(), h.Segments, nil, func(e archive.Entry) error {
+			log = append(log, e.Value...)
+			return nil
+		}))
+		require.Contains(t, string(log), "mover")
+		require.Contains(t, string(log), source)
+		require.NotContains(t, string(log), "sesame")
+		state, err := h.Replay(t.Context(), archive.Target{}, nil) // compares each digest
+		require.NoError(t, err)
+		require.Equal(t, "xxxxxx", state.Machine.(datadir.Store).Source().Login.Password)
 	})
 }

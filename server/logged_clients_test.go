@@ -31,7 +31,7 @@ type loggedClients struct {
 }
 
 func (l *loggedClients) observe(o *server.Options) {
-	o.Replica.OnApplied = func(e paxos.Entry, _ replica.Position) {
+	o.Replica.OnApplied = func(e paxos.Entry, _ replica.Position, _ release.Level) {
 		batch, err := replica.ReadBatch(e.Value)
 		if e.Kind != paxos.KindBatch || err != nil {
 			return

@@ -136,8 +136,6 @@ type Kept struct {
 	// KeyChanged means that Key replaces another backup key. It is empty without encryption.
 	KeyChanged bool   `json:"key_changed,omitempty"`
 	Key        string `json:"backup_public_key,omitempty"`
-	// Deprecated: Keep refuses instead, so this is empty.
-	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Keep gives the state the present backup key and, unless oldUsers is set, the present users. It refuses doubtful users.

@@ -4,5 +4,5 @@ package release
 // its source, and can freeze its data for the way back.
 const Switchover = Third
 
-// BackupsWithoutPasswords makes no logged result depend on the password of a source, so that the snapshots of backups can omit it.
+// BackupsWithoutPasswords makes no logged result depend on the password of a source, so that backups can omit it.
 const BackupsWithoutPasswords = Eighth

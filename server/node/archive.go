@@ -10,6 +10,7 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/internal/atomicptr"
+	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/blob"
@@ -194,16 +195,25 @@ func (n *Node) replicaOptions() replica.Options {
 		}
 	}
 	observer := o.OnApplied
-	o.OnApplied = func(e paxos.Entry, after replica.Position) {
+	o.OnApplied = func(e paxos.Entry, after replica.Position, level release.Level) {
 		n.optionEdits.applied(e.Slot)
 		if w := atomicptr.Load(&n.archiving.writer); w != nil {
-			w.Add(e, after)
+			w.Add(withoutPasswords(e, level), after)
 		}
 		if observer != nil {
-			observer(e, after)
+			observer(e, after, level)
 		}
 	}
 	return o
+}
+
+// withoutPasswords returns an entry as the archive keeps it.
+func withoutPasswords(e paxos.Entry, level release.Level) paxos.Entry {
+	if e.Kind == paxos.KindBatch && kv.MayHavePasswords(e.Value, level) {
+		batch, _ := replica.ReadBatch(e.Value) // the replica has read it
+		e.Value = kv.HidePasswords(e.Value, batch.Commands)
+	}
+	return e
 }
 
 // capture waits for the result of [replica.Replica.Capture]. It refuses a state whose keys are discarded: that

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica"
@@ -100,7 +101,7 @@ func (c *checker) headed(h origin.Head, reply []byte) {
 }
 
 // ballotOf follows the ballots that created the applied batches.
-func (c *checker) ballotOf(e paxos.Entry, _ replica.Position) {
+func (c *checker) ballotOf(e paxos.Entry, _ replica.Position, _ release.Level) {
 	if e.Kind != paxos.KindBatch || e.Slot <= c.lastBatch {
 		return
 	}

@@ -59,7 +59,7 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 		reply = errorValue(release.TooNew(edit.Option.String(), release.EncryptedBackups, v.Level))
 	case edit.Option == groupopt.Forward && ofCluster:
 		reply = s.setClusterForward(c, edit.Value == "yes")
-	case v.Joined() && edit.Option.OfShardmasters():
+	case v.InCluster() && edit.Option.OfShardmasters():
 		reply = s.setAtShardmasters(edit)
 	case v.Leading && s.opts.Shardmaster():
 		reply = s.setInCluster(edit)

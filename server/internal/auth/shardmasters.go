@@ -173,7 +173,7 @@ func (u *Users) RemindShardmasters() {
 			return
 		case <-time.After(time.Until(time.Now().Truncate(remindInterval).Add(remindInterval))): // with the monitor, so an idle process wakes once
 		}
-		if u.leading.Load() && u.router.View().Joined() {
+		if u.leading.Load() && u.router.View().InCluster() {
 			u.tellShardmasters()
 		}
 	}

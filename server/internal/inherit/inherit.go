@@ -79,7 +79,7 @@ func (h *Heir) Run() {
 // due reports whether this member leads a group that follows the options of a cluster.
 func (h *Heir) due() bool {
 	v, shared := h.router.View(), h.node.Shared()
-	if !v.Leading || !v.Joined() || v.Level < release.GroupOptions {
+	if !v.Leading || !v.InCluster() || v.Level < release.GroupOptions {
 		return false
 	}
 	return v.Level >= release.ClusterBackups || shared.Values[groupopt.Archive] == "" && !shared.Stored.Has(groupopt.Archive)
