@@ -334,7 +334,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.tracer.command(cmd, a)
 		s.commit()
 		if c.Logged {
-			s.blame(cmd, a.spec)
+			s.blame(cmd, a.spec, a.transaction)
 		}
 		s.observers.finalReads(a.transaction)
 		s.countLookups(c)

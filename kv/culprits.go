@@ -88,7 +88,7 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 }
 
 // blame records a logged command after its commit. Keys that leave by MIGRATE or at the source of the group are no loss here.
-func (s *Store) blame(cmd *Command, spec *Spec) {
+func (s *Store) blame(cmd *Command, spec *Spec, t *transaction) {
 	c, now := &s.stats.culprits, time.Duration(s.logTime)
 	if spec == transactionSpec {
 		s.followUndo(cmd.Args)
@@ -101,11 +101,24 @@ func (s *Store) blame(cmd *Command, spec *Spec) {
 		Position: deletions.Position{Slot: s.space.Slot, N: c.applied}, Time: now, Date: s.now() + s.wallOffset,
 		User: cmd.User, Client: cmd.Client, Command: spec.Name,
 	}
+	if t != nil && c.effect.Flushed > 0 {
+		w.Command = t.soleWrite().Name
+	}
 	s.judgeWrite(&w)
 	if drops {
 		c.drop = w
 		c.drop.Client = bytes.Clone(w.Client)
 	}
+}
+
+// soleWrite returns the only write of a transaction, or else the transaction itself. A member that forwards a flush to all
+// groups wraps it in a transaction, which the client has never sent.
+func (t *transaction) soleWrite() *Spec {
+	writes := slices.DeleteFunc(slices.Clone(t.commands), func(c admitted) bool { return c.spec.Flags&Write == 0 })
+	if len(writes) != 1 {
+		return transactionSpec
+	}
+	return writes[0].spec
 }
 
 // judgeWrite records the last commit as a write. The member keeps its files for whatever is announced, even if the data has grown.

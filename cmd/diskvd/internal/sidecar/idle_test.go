@@ -17,7 +17,8 @@ func TestAnOperatorEndsIdleConnectionsAfterAFailover(t *testing.T) {
 		r.Stop(0)
 		r.await("the new links", func(s status) bool { return s.Resumed >= 3 })
 		admin = r.connect()
-		admin.check("CLIENT KILL USER app; ACL DELUSER gone", ":2 :1")
+		require.Contains(r.t, admin.do("CLIENT KILL USER app"), "-ERR CLIENT KILL has closed 2 connections, but others may stay open at "+r.Addrs[0])
+		admin.check("ACL DELUSER gone", ":1")
 		for _, a := range []*app{idle, open, deleted} {
 			a.expect(1, "EOF")
 		}
