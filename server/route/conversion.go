@@ -293,19 +293,24 @@ func (rt *Router) examineMasters(ctx context.Context, shardmasters []string) (cl
 // checkMastersArchive refuses shardmasters that would end the backups of this group. A cluster
 // returns only to the marks that they write.
 func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string) error {
-	archive := rt.node.Shared().Values[groupopt.Archive]
+	own := rt.node.Shared().Values
+	archive := own[groupopt.Archive]
 	if archive == "" {
 		return nil
 	}
 	for _, address := range shardmasters {
-		v, err := rt.askPatiently(ctx, []string{address}, [][]byte{[]byte("CONFIG"), []byte("GET"), []byte("archive")})
+		v, err := rt.askPatiently(ctx, []string{address}, resp.Words("CONFIG GET archive archive-retention"))
 		err = cmp.Or(err, v.Err())
 		if err != nil {
 			return err
 		}
-		if len(v.Elems) != 2 || !mayBeOneArchive(string(v.Elems[1].Str), archive) {
+		if len(v.Elems) != 4 || !mayBeOneArchive(string(v.Elems[1].Str), archive) {
 			return fmt.Errorf("shardmaster %s has no archive or another one, so no later moment of this group could be restored:"+
 				" start all shardmasters with its --archive", address)
+		}
+		if retention := string(v.Elems[3].Str); own.KeepsLonger(retention) {
+			return fmt.Errorf("this group keeps its backups longer than the %s of the shardmasters: run diskvctl --addr %s option set %v %s",
+				retention, address, groupopt.Retention, own[groupopt.Retention])
 		}
 	}
 	return nil

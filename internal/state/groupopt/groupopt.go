@@ -104,6 +104,12 @@ func Unquote(shown string) string {
 // Values has a value for each option.
 type Values [Count]string
 
+// KeepsLonger reports whether the retention is longer than another one. 0 keeps everything.
+func (v *Values) KeepsLonger(retention string) bool {
+	other, _ := time.ParseDuration(retention)
+	return other != 0 && (v.Retention() == 0 || v.Retention() > other)
+}
+
 // Retention returns that option as a duration.
 func (v *Values) Retention() time.Duration {
 	d, _ := time.ParseDuration(v[Retention])

@@ -103,7 +103,7 @@ func longestRetention(voters []Flags) string {
 	}
 	longest := voters[0].Values
 	for _, f := range voters {
-		if d := f.Values.Retention(); longest.Retention() != 0 && (d == 0 || d > longest.Retention()) { // 0 keeps everything
+		if f.Values.KeepsLonger(longest[Retention]) {
 			longest = f.Values
 		}
 	}

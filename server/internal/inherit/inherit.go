@@ -3,7 +3,7 @@
 // A cluster can only be restored as a whole, so one group without the archive ends the backups of all. One group without
 // the key puts the data there in plain text. The options of the shardmasters therefore count as those of the cluster, and
 // the leader of each group logs them as its own: at once when the shardmasters ask for it, and otherwise within seconds.
-// Only an operator's command turns the archive or the encryption off.
+// Only an operator's command turns the archive or the encryption off, or shortens the retention of a group's archive.
 //
 // Where a shared directory is not mounted, writes succeed on the local disk. So a member uses a location
 // only if it sees the history of the shardmasters there.
@@ -68,7 +68,7 @@ func (h *Heir) Run() {
 			continue
 		}
 		asked = time.Now()
-		err := h.take(ctx)
+		err := h.take(ctx, false)
 		if err != nil && !errors.Is(err, ErrUnknown) && ctx.Err() == nil && time.Since(warned) >= warnInterval {
 			warned = time.Now()
 			h.node.Logger().Warn("this group cannot take the archive of its cluster, which can only be restored as a whole", "error", err)
@@ -95,7 +95,7 @@ func (h *Heir) Await(ctx context.Context, o groupopt.Option, value string) error
 		if ctx.Err() != nil {
 			return cause
 		}
-		if err := h.take(ctx); err != nil && ctx.Err() == nil {
+		if err := h.take(ctx, o == groupopt.Retention); err != nil && ctx.Err() == nil {
 			cause = err
 		}
 		select {
@@ -110,7 +110,7 @@ func (h *Heir) Await(ctx context.Context, o groupopt.Option, value string) error
 type proposal struct{}
 
 // take proposes those options of the cluster that the group lacks. The key comes before the archive.
-func (h *Heir) take(ctx context.Context) error {
+func (h *Heir) take(ctx context.Context, mayShorten bool) error {
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	own := h.node.Shared().Values
@@ -126,7 +126,8 @@ func (h *Heir) take(ctx context.Context) error {
 	} else if key := own[groupopt.BackupKey]; key != "" && !cluster.hasChosen(groupopt.BackupKey) { // or its shards would move to plain text
 		h.router.SetOptionAt(ctx, h.router.Shardmasters(), groupopt.BackupKey, key)
 	}
-	if cluster.location != "" || cluster.hasChosen(groupopt.Retention) {
+	deletesBackups := own[groupopt.Archive] != "" && own.KeepsLonger(cluster.retention)
+	if (cluster.location != "" || cluster.hasChosen(groupopt.Retention)) && (mayShorten || !deletesBackups) {
 		h.propose(groupopt.Retention, own, cluster.retention)
 	}
 	if cluster.location == "" || cluster.location == own[groupopt.Archive] {
