@@ -151,6 +151,13 @@ func TestShardmastersTakeThePasswordOfTheCluster(t *testing.T) {
 		require.Eventually(t, func() bool { return dialPlain(t, masters.Addrs[0]).do("AUTH", "third") == "OK" }, patience, time.Second)
 
 		masters.Run(1)
+		t.Log("a user without the rights of an operator gets none at the shardmasters")
+		c.expect("OK", "ACL", "SETUSER", "admin", "on", ">admin", "+@all")
+		c.expect("OK", "AUTH", "admin", "admin")
+		c.expect("OK", "ACL", "SETUSER", "default", "resetpass", ">app", "-@dangerous")
+		time.Sleep(5 * time.Second)
+		requireOnly(1, "third", "app")
+
 		c.expect("OK", "ACL", "SETUSER", "default", "off")
 		require.Contains(t, dialPlain(t, masters.Addrs[1]).do("AUTH", "third"), "WRONGPASS")
 	})
@@ -194,5 +201,26 @@ func TestVerifyFailsWhenTheMarksEnd(t *testing.T) {
 		}
 		succeeds(t, writeLater()) // the cluster was idle until a moment ago
 		require.Regexp(t, "newest restorable moment of the cluster is .* the log of group 1 goes on", writeLater().stderr)
+	})
+}
+
+func TestOnlyACommandShortensTheRetentionOfAGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		longer := func(o *server.Options) { o.Archive, o.ArchiveRetention = location, 720*time.Hour }
+		masters := inproc.StartShardmasters(t, 1, withSecret, archivingTo(location))
+		plain := inproc.Start(t, 1, withSecret, longer)
+		refused := loggedIn(t, plain.Addrs[0])("cluster", "create", masters.Addrs[0])
+		fails(t, cli.ExitFailure, "1 obstacle", refused)
+		require.Contains(t, refused.stdout, "option set archive-retention 720h0m0s")
+
+		one := inproc.StartSharded(t, masters, 1, 1, withSecret, longer)
+		do := loggedIn(t, masters.Addrs[0])
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		time.Sleep(15 * time.Second)
+		require.Equal(t, "720h0m0s", optionOf(t, one, "archive-retention"))
+		succeeds(t, do("option", "set", "archive-retention", "48h"))
+		require.Equal(t, "48h0m0s", optionOf(t, one, "archive-retention"))
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/iolock"
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -128,17 +130,23 @@ func (u *Users) askForLogin() (answered bool) {
 // tellShardmasters sends the group's login to the shardmasters, and reports whether a majority has it.
 func (u *Users) tellShardmasters() (confirmed bool) {
 	var l login
-	err := u.node.DoBetweenCommands(func(r *replica.Replica) {
-		user, rank := node.StoreOf(r).Logins().Default()
-		l = login{rank, slices.DeleteFunc(strings.Fields(user.Line()), isNoLoginRule)}
-	})
-	if err != nil {
+	var user *acl.User
+	if u.node.DoBetweenCommands(func(r *replica.Replica) { user, l.rank = node.StoreOf(r).Logins().Default() }) != nil {
 		return false
+	}
+	l.rules = slices.DeleteFunc(strings.Fields(user.Line()), isNoLoginRule)
+	if !slices.Contains(l.rules, "off") && !isOperator(user) {
+		return true
 	}
 	masters := u.router.Shardmasters()
 	replies := u.router.AskMembers(masters, resp.Words("DISKV.MEMBER LOGIN ?", l.String()))
 	replies = slices.DeleteFunc(replies, func(v resp.Value) bool { return v.Kind != resp.KindBulk })
 	return len(replies) > len(masters)/2
+}
+
+// isOperator reports whether a user could give itself any right. The password of another user must not open the shardmasters.
+func isOperator(user *acl.User) bool {
+	return kv.ForSetUser.Check(user, nil, kv.NewMatcher(math.MaxInt32)).Reason == acl.Allowed
 }
 
 // spreadLogin gives the shardmasters the result of DISKV.ACL with these arguments. It returns false if they may lack it.
