@@ -43,6 +43,18 @@ func TestAPlainClientSeesAllKeysOfAConvertedCluster(t *testing.T) {
 			require.Equal(t, keys, scanned)
 			require.True(t, strings.HasPrefix(conn.do("RANDOMKEY"), `"k`))
 		}
+		for _, group := range []int{1, 2} {
+			key := c.keyOf(group)
+			slot := one.do("CLUSTER KEYSLOT " + key)
+			before := one.do("CLUSTER COUNTKEYSINSLOT " + slot)
+			require.Equal(t, "OK", one.do("SET "+key+" v"))
+			require.NotEqual(t, before, one.do("CLUSTER COUNTKEYSINSLOT "+slot))
+			require.Contains(t, one.do("CLUSTER GETKEYSINSLOT "+slot+" 100"), strconv.Quote(key))
+			require.Equal(t, "1", one.do("DEL "+key))
+		}
+		require.Contains(t, one.do("CLUSTER COUNTKEYSINSLOT 16384"), "-ERR Invalid slot")
+		require.Contains(t, one.do("CLUSTER COUNTKEYSINSLOT"), "-ERR wrong number")
+		require.Contains(t, one.do("CLUSTER NOTHING"), "-ERR unknown subcommand")
 		replies := one.pipeline("MULTI", "FLUSHALL", "EXEC", script, "DISKV.ONCE k "+one.text("DISKV.SESSION")+" 1 FLUSHALL")
 		for _, i := range []int{1, 3, 4} {
 			require.Contains(t, replies[i], "this cluster forwards")
@@ -77,6 +89,30 @@ func TestAPlainClientSeesAllKeysOfAConvertedCluster(t *testing.T) {
 		require.Equal(t, strconv.Itoa(keys+2-here), second.dialLeader().do("DBSIZE"))
 		require.Equal(t, []string{"OK", "OK", "0"}, one.pipeline("DISKV.OPTION forward yes", "FLUSHALL", "DBSIZE"))
 		require.Equal(t, []string{"nil", "nil"}, one.pipeline("GET "+c.keyOf(1), "GET "+c.keyOf(2)))
+	})
+}
+
+func TestClientKillCoversAClusterThatForwards(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		first := securedGroup(t, 1)
+		operator := first.dial(0)
+		require.Equal(t, []string{"OK", "OK"}, operator.pipeline("ACL SETUSER app on >pw +ping", "ACL SETUSER oncall on >pw +client"))
+		second := first.convert().grow(3)
+		require.Equal(t, "OK", operator.do("AUTH oncall pw"))
+		leaked := []*conn{first.dial(0), second.dial(second.follower()), second.dialLeader()}
+		for _, c := range leaked {
+			c.await("OK", "AUTH app pw")
+		}
+		require.Equal(t, "0", operator.do("CLIENT KILL USER app ID "+second.dialLeader().do("CLIENT ID")))
+		require.Equal(t, "3", operator.do("CLIENT KILL USER app"))
+		for _, c := range leaked {
+			c.requireClosed()
+		}
+
+		down := second.follower()
+		second.stop(down)
+		require.Contains(t, operator.do("CLIENT KILL USER app"), "others may stay open at "+second.opts[down].Listen)
 	})
 }
 

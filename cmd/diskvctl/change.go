@@ -92,6 +92,8 @@ type changeJSON struct {
 	Stuck string `json:"stuck_move,omitempty"`
 	// Deletions are the mass deletions of a leaving group, which status shows only to those who know its address.
 	Deletions []string `json:"mass_deletions,omitempty"`
+	// Clients counts the connections for which a drained group still forwards.
+	Clients int `json:"forwarded_clients,omitempty"`
 }
 
 func (ch *change) run(ctx context.Context) error {
@@ -129,6 +131,8 @@ func (ch *change) run(ctx context.Context) error {
 		}
 		if out.Settled {
 			out.Deletions = ch.leavingDeletions(ctx, before.Groups) // a drain may take long
+			leaving, _ := before.Group(ch.leaving)
+			out.Clients = ch.forwardedClients(ctx, leaving)
 		}
 		return ch.Result(out, func() { ch.print(out, after) })
 	})
@@ -262,7 +266,7 @@ func (ch *change) print(out changeJSON, after *shard.Config) {
 	case ch.dryRun:
 		ch.Printf("dry run: would create config %d with %s\n", out.Config, cli.Count(len(after.Groups), "group"))
 	case out.Settled && ch.leaving != 0:
-		ch.Printf("created config %d; group %d is drained: its processes can be stopped\n", out.Config, ch.leaving)
+		ch.Printf("created config %d; %s\n", out.Config, ch.drained(out.Clients))
 	case out.Settled:
 		ch.Printf("created config %d; migration complete\n", out.Config)
 	default:

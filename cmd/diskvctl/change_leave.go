@@ -1,11 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"diskv/client"
+	"diskv/cmd/internal/cli"
 	"diskv/shard"
 )
 
@@ -36,9 +39,35 @@ func (ch *change) repeatLeave(ctx context.Context, newest *shard.Config) error {
 		return err
 	}
 	out.Settled = true
-	out.Deletions = ch.leavingDeletions(ctx, []shard.Group{{ID: ch.leaving, Servers: groups[i].Servers}})
+	leaving := shard.Group{ID: ch.leaving, Servers: groups[i].Servers}
+	out.Deletions, out.Clients = ch.leavingDeletions(ctx, []shard.Group{leaving}), ch.forwardedClients(ctx, leaving)
 	return ch.Result(out, func() {
-		ch.Printf("group %d is drained: its processes can be stopped\n", ch.leaving)
+		ch.Printf("%s\n", ch.drained(out.Clients))
 		ch.printDeletions(out.Deletions)
 	})
+}
+
+// observers matches the lines of CLIENT LIST whose last command is one of this tool, or of monitoring.
+var observers = regexp.MustCompile(` cmd=(info |client\|list |diskv\.)`)
+
+// forwardedClients counts the connections of applications at a group that forwards. They get no MOVED, so they may know no other group.
+func (ch *change) forwardedClients(ctx context.Context, g shard.Group) (n int) {
+	ctx, cancel := context.WithTimeout(ctx, ch.timeout)
+	defer cancel()
+	for _, m := range ch.probeListed(ctx, uint64(g.ID), g.Servers) {
+		if m.info["option_forward"] == "yes" {
+			list, _ := ch.client.Ask(ctx, m.address, "CLIENT", "LIST") // a member that is down has no clients
+			n += bytes.Count(list.Str, []byte("\n")) - len(observers.FindAll(list.Str, -1))
+		}
+	}
+	return n
+}
+
+// drained tells the next step for the group that has left.
+func (ch *change) drained(clients int) string {
+	if clients == 0 {
+		return fmt.Sprintf("group %d is drained: its processes can be stopped", ch.leaving)
+	}
+	return fmt.Sprintf("group %d is drained, but still forwards for %s: restart those clients with the addresses of another group, also in cluster mode, "+
+		"before you stop it; CLIENT LIST at its members shows them", ch.leaving, cli.Count(clients, "connection"))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
+	"diskv/server"
 	"diskv/shard"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -173,5 +174,22 @@ func TestChangesWaitForMigration(t *testing.T) {
 		one.Run(0)
 		require.Eventually(t, func() bool { return do("status").status == cli.ExitOK }, patience, 10*time.Millisecond)
 		require.Equal(t, cli.ExitOK, do("shard", "balance").status)
+	})
+}
+
+func TestLeaveNamesTheClientsThatWouldLoseTheirGroup(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		forwards := func(o *server.Options) { o.Forward = true }
+		masters := inproc.StartShardmasters(t, 1)
+		do := at(t, masters.Addrs...)
+		var last *inproc.Group
+		for id := range uint64(3) {
+			last = inproc.StartSharded(t, masters, id+1, 1, forwards)
+			succeeds(t, do("shard", "join", strconv.FormatUint(id+1, 10), last.Addrs[0]))
+		}
+		dialPlain(t, last.Addrs[0]).expect("OK", "SET", "k", "v")
+		require.Contains(t, succeeds(t, do("shard", "leave", "2")), "group 2 is drained: its processes can be stopped")
+		require.Contains(t, succeeds(t, do("shard", "leave", "3")), "group 3 is drained, but still forwards for 1 connection:")
 	})
 }

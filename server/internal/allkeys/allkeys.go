@@ -31,7 +31,11 @@ type Cluster struct {
 var combiners = map[string]func(Cluster, [][]byte) resp.Value{
 	"dbsize": Cluster.count, "flushall": Cluster.flush, "flushdb": Cluster.flush,
 	"keys": Cluster.keys, "randomkey": Cluster.randomKey, "scan": Cluster.scan,
+	"cluster": Cluster.inShard,
 }
+
+// OnShard reports whether a request to the store is CLUSTER COUNTKEYSINSLOT or GETKEYSINSLOT. The slot map may show that shard at any group.
+func OnShard(spec *kv.Spec) bool { return spec.Name == "cluster" }
 
 // Run returns the reply to a valid command on all keys. It covers every shard, or is an error.
 func (c Cluster) Run(spec *kv.Spec, args [][]byte) resp.Value {
@@ -174,6 +178,16 @@ func (c Cluster) randomKey(args [][]byte) (key resp.Value) {
 		return failed
 	}
 	return key
+}
+
+// inShard implements the commands for which [OnShard] holds.
+func (c Cluster) inShard(args [][]byte) resp.Value {
+	id, ok := resp.ParseInt(args[2])
+	if !ok || id < 0 || id >= shard.Count {
+		id = 0 // any group has the error
+	}
+	reply, _ := c.at(shard.ID(id), args)
+	return reply
 }
 
 // flush implements FLUSHALL and FLUSHDB. A read comes first, so that no key goes while a group is known to be down.

@@ -30,8 +30,11 @@ func (f Filter) Includes(o *Info) bool {
 	return true
 }
 
+// NamesIDs reports whether the filter has ids.
+func (f Filter) NamesIDs() bool { return len(f.ids) > 0 }
+
 // HasAllIDs reports whether the filter has ids, and as many connections have passed it.
-func (f Filter) HasAllIDs(passed int64) bool { return len(f.ids) > 0 && passed >= int64(len(f.ids)) }
+func (f Filter) HasAllIDs(passed int64) bool { return f.NamesIDs() && passed >= int64(len(f.ids)) }
 
 // HasAddress reports whether the filter names the address of a client, and a connection has passed it.
 func (f Filter) HasAddress(passed int64) bool { return f.conditions["ADDR"] != nil && passed > 0 }

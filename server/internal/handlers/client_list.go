@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/paxos"
 	"diskv/server/internal/clientlist"
 	"diskv/server/internal/command"
 )
@@ -70,7 +69,7 @@ func clientKill(c *Client, args [][]byte) {
 	var failure string
 	if !filter.HasAllIDs(n) {
 		var more int64
-		more, failure = killAtOthers(c, args)
+		more, failure = killAtOthers(c, args, filter)
 		n += more
 	}
 	switch {
@@ -87,20 +86,27 @@ func clientKill(c *Client, args [][]byte) {
 
 // killAtOthers passes CLIENT KILL on to the other members, and counts the connections that they close. An operator who
 // has revoked a password relies on the reply, so failure tells where the command has had no effect, and what to do.
-func killAtOthers(c *Client, args [][]byte) (closed int64, failure string) {
+func killAtOthers(c *Client, args [][]byte, filter clientlist.Filter) (closed int64, failure string) {
 	router := c.member.Router
-	if !router.View().Plain() || !c.session.HasGroup() {
+	if !c.session.HasGroup() || !c.session.CountsAll() {
 		return 0, ""
 	}
-	missing := router.Siblings()
-	if len(missing) > 0 && !c.session.MayAskGroup() {
+	siblings := router.Siblings()
+	var strangers []string
+	if !filter.NamesIDs() { // an id is unique only in its group
+		strangers = router.OtherGroups()
+	}
+	others := slices.Concat(siblings, strangers)
+	if len(others) > 0 && !c.session.MayAskGroup() {
 		return 0, "at the other members, because no leader has confirmed this login: repeat the command when the group has a leader"
 	}
-	for id, reply := range askOthers(c, args) {
+	var missing []string
+	for i, reply := range append(router.AskMembers(siblings, delegated(c, args)), router.AskMembers(strangers, delegatedTo(c, 0, args))...) {
 		foundNobody := reply.Err() != nil && strings.HasPrefix(string(reply.Str), "ERR No such ") // client, or user
 		if reply.Kind == resp.KindInt || reply.Kind == resp.KindSimple || foundNobody {
 			closed += reply.Int + int64(boolInt(reply.Kind == resp.KindSimple))
-			missing = slices.DeleteFunc(missing, func(addr string) bool { return addr == router.PeerAddr(paxos.ReplicaID(id)) })
+		} else {
+			missing = append(missing, others[i])
 		}
 	}
 	if len(missing) > 0 {

@@ -174,7 +174,12 @@ func (m *Member) speaksForGroup() bool {
 
 // delegated returns the command with which another member acts for this client.
 func delegated(c *Client, args [][]byte) [][]byte {
-	return slices.Concat(command.Args("DISKV.MEMBER", "FOR", c.session.State.UserName(), strconv.FormatUint(c.session.State.UserBorn, 10)), args)
+	return delegatedTo(c, c.session.State.UserBorn, args)
+}
+
+// delegatedTo is delegated with the birth of the user. Another group counts its own births, so it gets 0.
+func delegatedTo(c *Client, born uint64, args [][]byte) [][]byte {
+	return slices.Concat(command.Args("DISKV.MEMBER", "FOR", c.session.State.UserName(), strconv.FormatUint(born, 10)), args)
 }
 
 // askOthers has the other members of a plain group run a command on their clients, because
@@ -197,7 +202,7 @@ func runFor(c *Client, args [][]byte) {
 	}
 	permitted := func(users *auth.Roster) bool {
 		u := users.Named(string(args[2]))
-		return users.Loaded && u != nil && kv.BirthOf(u) == born && r.Spec.Check(u, r.Args, kv.NewMatcher(session.CheckWork)).Reason == acl.Allowed
+		return users.Loaded && u != nil && (born == 0 || kv.BirthOf(u) == born) && r.Spec.Check(u, r.Args, kv.NewMatcher(session.CheckWork)).Reason == acl.Allowed
 	}
 	if !permitted(c.member.Users.Roster()) {
 		c.member.Users.Sync() // the leader may just have granted the permission

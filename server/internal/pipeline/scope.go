@@ -17,7 +17,7 @@ const errAllKeysInTransaction = "ERR a transaction or a session's operation cove
 
 // spansGroups reports whether a request must cover the keys of all groups. Pollers call it, so it must not block.
 func (e *executor) spansGroups(req *command.Request) bool {
-	return req.OnAllKeys() && !e.session.Forwarded && !e.session.GroupScope && e.member.Router.View().ClusterScope
+	return e.member.Router.View().ClusterScope && (req.OnAllKeys() || allkeys.OnShard(req.Spec)) && !e.session.Forwarded && !e.session.GroupScope
 }
 
 // refuseSpanning returns the error for a request that has to run at one slot although other groups have keys, or "".
