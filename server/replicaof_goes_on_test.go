@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -158,4 +159,27 @@ func TestASourceThatRestartsEmptyErasesNoStandby(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestASingleNodeThatLosesItsDiskErasesNoStandby(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		source, standby := steadyGroup(t, 1, overTCP), steadyGroup(t, 1)
+		c := standby.dial(0)
+		require.Equal(t, "OK", source.dial(0).do("SET k v"))
+		require.Equal(t, "OK", c.do("REPLICAOF "+strings.Replace(source.nodes[0].Addr(), ":", " ", 1)))
+		c.await(`"v"`, "GET k")
+
+		source.opts[0].Listen = source.nodes[0].Addr()
+		standby.stop(0)
+		source.stop(0)
+		require.NoError(t, os.RemoveAll(source.opts[0].Dir))
+		source.start(0)
+		require.Equal(t, "OK", source.dialLeader().do("SET heartbeat 1"))
+		standby.start(0)
+		standby.AwaitReady()
+		c = standby.dial(0)
+		require.Contains(t, awaitInfo(c, "source_state:stopped"), "the source has begun again without data")
+		require.Equal(t, `"v"`, c.do("GET k"))
+	})
 }

@@ -35,7 +35,8 @@ func (c *connection) checkEmptied(at upstream.Position) error {
 // written since, so its copy need not be empty.
 func (i info) startedEmptyAfter(moment time.Time) bool {
 	uptime, err := strconv.Atoi(i["uptime_in_seconds"])
-	if err != nil || i["rdb_last_load_keys_loaded"] != "0" || i["aof_enabled"] != "0" {
+	newNode := i["boot"] == "1" && i["members"] == "1" // of diskv, which has had no log to replay
+	if err != nil || i["rdb_last_load_keys_loaded"] != "0" || i["aof_enabled"] != "0" && !newNode {
 		return false
 	}
 	return time.Duration(uptime-1)*time.Second < time.Since(moment) // Redis subtracts whole seconds
