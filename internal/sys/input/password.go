@@ -9,14 +9,16 @@ import (
 var (
 	// login reaches to the last @, because people do not escape their passwords.
 	login          = regexp.MustCompile(`(?s)^(\W*[\w+]+://)?.*@`)
-	passwordOption = regexp.MustCompile(`(?is)(password|pass|pwd|auth)=.*`)
+	passwordOption = regexp.MustCompile(`(?is)(pas\w*|pwd|auth)=.*`)
 	word           = regexp.MustCompile(`[^\s"]+`)
 	// scheme needs only one slash, because a URL that was taken for a path has lost the other.
 	scheme = regexp.MustCompile(`[\w+]+(:/+|//)`)
 	// redisScheme may lack its colon too.
 	redisScheme = regexp.MustCompile(`(?i)\b(redis|valkey|diskv)s?(\+sentinel)?/+`)
-	userName    = regexp.MustCompile(`^[^/:@]*:`)
-	hostAndPort = regexp.MustCompile(`^([\w.-]+|\[.*\]):\d`)
+	// loginWithoutAt has no port behind its first colon.
+	loginWithoutAt = regexp.MustCompile(`(?is)^\W*(?:redis|valkey)[\w+]*://[^/:\[@]*(:\d*[^\d/?,;&@"][^@]*)$`)
+	userName       = regexp.MustCompile(`^[^/:@]*:`)
+	hostAndPort    = regexp.MustCompile(`^([\w.-]+|\[.*\]):\d`)
 )
 
 // WithoutPasswords returns a whole message without the passwords of its URLs, also of mistyped ones. It covers a URL at any
@@ -26,6 +28,8 @@ func WithoutPasswords(message string, typed ...string) string {
 		if from, to := findPassword(value, true); from < to {
 			quoted := strconv.Quote(value[from : to+1])
 			message = strings.NewReplacer(value[from:to+1], "xxxxx@", quoted[1:len(quoted)-1], "xxxxx@").Replace(message)
+		} else if m := loginWithoutAt.FindStringSubmatch(value); m != nil {
+			message = strings.ReplaceAll(message, value, strings.TrimSuffix(value, m[1])+":xxxxx")
 		}
 	}
 	return word.ReplaceAllStringFunc(message, withoutPassword)

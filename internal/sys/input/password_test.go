@@ -33,3 +33,16 @@ func TestATypedPasswordMayHaveSpacesAndQuotes(t *testing.T) {
 	const typed = `app:open "sesame@a`
 	require.Equal(t, `open app:xxxxx@a, or "app:xxxxx@a"`, WithoutPasswords(`open app:open "sesame@a, or "app:open \"sesame@a"`, "history", typed))
 }
+
+func TestATypedLoginMayLackItsSign(t *testing.T) {
+	for typed, want := range map[string]string{
+		"redis://:sesame10.0.0.1:6379":  "redis://:xxxxx",
+		"rediss://app:1sesame":          "rediss://app:xxxxx",
+		"redis://a:1?pasword=sesame":    "redis://a:1?pasword=xxxxx",
+		"redis://a:1/0?password-file=f": "redis://a:1/0?password-file=f",
+		"redis+sentinel://a:1,b:2/m":    "redis+sentinel://a:1,b:2/m",
+		"redis://[::1]:6379":            "redis://[::1]:6379",
+	} {
+		require.Equal(t, "open "+want, WithoutPasswords("open "+typed, typed))
+	}
+}
