@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
 )
@@ -73,10 +74,14 @@ func (j *judge) clusterBackupKey(c *Cluster) {
 	}
 	own := groupopt.Unquote(j.Leader.Facts.Options[groupopt.BackupKey])
 	wanted := groupopt.Unquote(c.Masters.Leader.Facts.Options[groupopt.BackupKey])
-	switch wanted {
-	case own:
-	case "":
+	switch {
+	case wanted == own:
+	case wanted == "":
 		j.find(backupKeyDiffers, j.Name+" encrypts its backups, but the shardmasters do not", "Give the cluster one key:").Command =
+			j.ctl("option set %v %s", groupopt.BackupKey, input.ShellWord(own))
+	case own != "" && release.Lacks(j.Leader.Facts.Level, release.ClusterBackups):
+		text := fmt.Sprintf("%s has another backup key than the shardmasters, so the feature level does not rise to %v", j.Name, release.ClusterBackups)
+		j.find(backupKeyDiffers, text, "Give the cluster the key whose private key you keep, such as that of this group:").Command =
 			j.ctl("option set %v %s", groupopt.BackupKey, input.ShellWord(own))
 	default:
 		f := j.find(backupKeyDiffers, j.Name+" does not encrypt its backups with the key of the shardmasters", "Give it that key:")

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/internal/state/groupopt"
 	"diskv/replica"
 )
 
@@ -54,8 +55,22 @@ func (rt *Router) allowedLevel(ctx context.Context, supported release.Level) rel
 	}
 	for _, g := range rt.View().Placed.Groups {
 		supported = min(supported, ask(g.Servers, 1))
+		if supported >= release.ClusterBackups && rt.View().Level < release.ClusterBackups && !rt.mayTakeBackupKey(ctx, g.Servers) {
+			supported = release.ClusterBackups - 1
+		}
 	}
 	return supported
+}
+
+// mayTakeBackupKey reports whether a group loses no key of its own if it takes that of these shardmasters. In release 0.7 each
+// group has got its key by itself, so theirs may be a retired one. An operator has to choose.
+func (rt *Router) mayTakeBackupKey(ctx context.Context, servers []string) bool {
+	own := rt.node.Shared().Values[groupopt.BackupKey]
+	if own == "" {
+		return true
+	}
+	v, err := rt.queryLinks.ask(ctx, servers, resp.Words("CONFIG GET ?", groupopt.BackupKey.String()))
+	return err == nil && len(v.Elems) == 2 && (len(v.Elems[1].Str) == 0 || string(v.Elems[1].Str) == own)
 }
 
 // CapLevel lowers a level to which the group could rise, if the rise would change what its clients see: the option forward
