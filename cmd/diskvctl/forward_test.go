@@ -50,32 +50,6 @@ func TestAClusterWhoseScopeDisagreesRisesOnlyWhenItIsSettled(t *testing.T) {
 	})
 }
 
-func TestAClusterWithTwoBackupKeysRisesOnlyWhenOneIsChosen(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		_, retired := newBackupKey(t)
-		_, current := newBackupKey(t)
-		old := func(key string) func(*server.Options) {
-			return func(o *server.Options) {
-				o.Replica.Level, o.Replica.UpgradeDelay, o.BackupPublicKey = release.ClusterBackups-1, time.Millisecond, key
-				o.Archive = t.TempDir()
-			}
-		}
-		masters := inproc.StartShardmasters(t, 1, withSecret, old(retired))
-		one := inproc.StartSharded(t, masters, 1, 1, withSecret, old(current), func(o *server.Options) { o.Archive = masters.Options[0].Archive })
-		do := loggedIn(t, masters.Addrs...)
-		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
-		one.Upgrade(release.Current)
-		masters.Upgrade(release.Current)
-		require.Never(t, func() bool { return hasClusterForward(masters) }, 12*time.Second, time.Second)
-		require.Contains(t, do("status").stdout, "option set backup-public-key "+current)
-
-		succeeds(t, do("option", "set", "backup-public-key", current))
-		require.Eventually(t, func() bool { return hasClusterForward(one) }, time.Minute, 100*time.Millisecond)
-		require.Equal(t, current, optionOf(t, one, "backup-public-key"))
-	})
-}
-
 func hasClusterForward(g *inproc.Group) bool {
 	s, err := g.Nodes[0].Status()
 	return err == nil && s.Levels.Group >= release.ClusterForward

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/bubble"
 	"diskv/tests/inproc"
@@ -222,5 +223,31 @@ func TestOnlyACommandShortensTheRetentionOfAGroup(t *testing.T) {
 		require.Equal(t, "720h0m0s", optionOf(t, one, "archive-retention"))
 		succeeds(t, do("option", "set", "archive-retention", "48h"))
 		require.Equal(t, "48h0m0s", optionOf(t, one, "archive-retention"))
+	})
+}
+
+func TestAClusterWithTwoBackupKeysRisesOnlyWhenOneIsChosen(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		_, retired := newBackupKey(t)
+		_, current := newBackupKey(t)
+		old := func(key string) func(*server.Options) {
+			return func(o *server.Options) {
+				o.Replica.Level, o.Replica.UpgradeDelay, o.BackupPublicKey = release.ClusterBackups-1, time.Millisecond, key
+				o.Archive = t.TempDir()
+			}
+		}
+		masters := inproc.StartShardmasters(t, 1, withSecret, old(retired))
+		one := inproc.StartSharded(t, masters, 1, 1, withSecret, old(current), func(o *server.Options) { o.Archive = masters.Options[0].Archive })
+		do := loggedIn(t, masters.Addrs...)
+		succeeds(t, do("shard", "join", "1", one.Addrs[0]))
+		one.Upgrade(release.Current)
+		masters.Upgrade(release.Current)
+		require.Never(t, func() bool { return hasClusterForward(masters) }, 12*time.Second, time.Second)
+		require.Contains(t, do("status").stdout, "option set backup-public-key "+current)
+
+		succeeds(t, do("option", "set", "backup-public-key", current))
+		require.Eventually(t, func() bool { return hasClusterForward(one) }, time.Minute, 100*time.Millisecond)
+		require.Equal(t, current, optionOf(t, one, "backup-public-key"))
 	})
 }

@@ -316,8 +316,8 @@ func (rt *Router) checkMastersArchive(ctx context.Context, shardmasters []string
 	return nil
 }
 
-// checkMastersKeys refuses shardmasters that do not encrypt their backups, if this group does. Later groups
-// follow the shardmasters, and would archive the data of this one in plain text.
+// checkMastersKeys refuses shardmasters that lack the backup key of this group. All groups follow the shardmasters,
+// and would archive the data of this one in plain text, or for another key.
 func (rt *Router) checkMastersKeys(ctx context.Context, shardmasters []string) error {
 	keys := rt.node.Shared().Values[groupopt.BackupKey]
 	if keys == "" {
@@ -327,8 +327,8 @@ func (rt *Router) checkMastersKeys(ctx context.Context, shardmasters []string) e
 	if err := cmp.Or(err, v.Err()); err != nil {
 		return err
 	}
-	if len(v.Elems) != 2 || len(v.Elems[1].Str) == 0 {
-		return fmt.Errorf("this group encrypts its backups, but the shardmasters do not: run diskvctl --addr %s option set %v %s", shardmasters[0], groupopt.BackupKey, keys)
+	if len(v.Elems) != 2 || string(v.Elems[1].Str) != keys {
+		return fmt.Errorf("this group encrypts its backups, but the shardmasters do not have its key: run diskvctl --addr %s option set %v %s", shardmasters[0], groupopt.BackupKey, keys)
 	}
 	return nil
 }
