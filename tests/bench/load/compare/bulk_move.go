@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/redis/resp"
 	"diskv/shard"
 	"diskv/tests/process"
 )
