@@ -38,3 +38,17 @@ func (d *Dir) Login() (login string, inherited bool, _ error) {
 	cluster, _ := strconv.ParseUint(id, 16, 64)
 	return login, paxos.ClusterID(cluster) != d.Identity().Cluster, nil
 }
+
+// keptUsersFile is empty. It marks a directory whose users a restore has taken from their latest state.
+const keptUsersFile = "IDENTITY.users"
+
+// NoteKeptUsers durably marks a restored directory.
+func (d *Dir) NoteKeptUsers() error {
+	return vfs.WriteFile(d.fs, filepath.Join(d.o.Path, keptUsersFile), nil)
+}
+
+// HasKeptUsers reports whether the directory has that mark.
+func (d *Dir) HasKeptUsers() bool {
+	_, err := vfs.ReadFile(d.fs, filepath.Join(d.o.Path, keptUsersFile))
+	return err == nil
+}

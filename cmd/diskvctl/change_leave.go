@@ -24,7 +24,7 @@ func (ch *change) repeatLeave(ctx context.Context, newest *shard.Config) error {
 	}
 	i := slices.IndexFunc(groups, func(g client.GroupState) bool { return g.ID == ch.leaving })
 	if i < 0 && newest.Num > 1 {
-		return fmt.Errorf("%w: if it has left, it is drained, and its processes can be stopped", checkGroup(newest, ch.leaving))
+		return fmt.Errorf("%w: if it has left, it is drained, and its processes can be stopped once no client uses them", checkGroup(newest, ch.leaving))
 	}
 	if i < 0 || groups[i].Forfeited {
 		return checkGroup(newest, ch.leaving)

@@ -177,6 +177,9 @@ func (a *app) install(ctx context.Context, r *restoreFlags, source *restoreSourc
 	}
 	state.Members = cmp.Or(r.members, state.Members)
 	cluster, err := state.Install(ctx, dir, r.index, r.label)
+	if store, ok := state.Machine.(datadir.Store); ok && err == nil && !r.oldUsers && store.Logins().Edited() {
+		err = dir.NoteKeptUsers()
+	}
 	return &restored{
 		Location: state.Location(), Point: state.Point(), Holds: state.Machine.Summary(), Notes: append(source.notes, state.Notes...),
 		Kept: kept, Mark: source.mark, Lineage: source.lineage,

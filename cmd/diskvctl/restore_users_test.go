@@ -16,6 +16,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
+	"diskv/internal/sys/conf"
 	"diskv/internal/sys/memneed"
 	"diskv/kv"
 	"diskv/paxos"
@@ -81,6 +82,25 @@ func TestRestoreKeepsThePresentUsers(t *testing.T) {
 		damageNewestSnapshot(t, location)
 		require.Regexp(t, "could bring back revoked passwords.* is damaged.*--users-at "+moment, try().stderr)
 		require.Contains(t, succeeds(t, try("--old-users")), "the OLD users and passwords")
+	})
+}
+
+func TestAConfigFileRevivesNoPasswordAfterARestore(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		location := t.TempDir()
+		g := inproc.Start(t, 1, withSecret, func(o *server.Options) {
+			o.Directives = []conf.Directive{{Name: "user", Args: []string{"shop", "on", ">leaked", "+ping"}}}
+		})
+		dialPlain(t, g.Addrs[0], "shop", "leaked")
+		dialPlain(t, g.Addrs[0], clusterPassword).expect("OK", "ACL", "SETUSER", "shop", "resetpass", ">fresh")
+		slot := fmt.Sprint(parse[backedUp](t, loggedIn(t, g.Addrs...)("backup", "--json", "--to", location)).Slot)
+		g.Stop(0)
+		require.NoError(t, os.RemoveAll(g.Options[0].Dir))
+		succeeds(t, restoreInto(t, g, 0, location, "--users-at", slot))
+		g.Run(0)
+		g.AwaitReady()
+		require.Contains(t, dialPlain(t, g.Addrs[0], "shop", "fresh").do("AUTH", "shop", "leaked"), "WRONGPASS")
 	})
 }
 

@@ -96,6 +96,9 @@ func (s *Service) readNote() {
 		key, digest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		n.digests[key] = digest
 	}
+	if errors.Is(err, fs.ErrNotExist) && s.Node.Dir().HasKeptUsers() {
+		s.noteUsersAsSeen()
+	}
 	var pending []entry
 	hasFiles := s.opts.ConfigFile != "" || s.opts.ACLFile != "" || len(s.opts.Directives) > 0
 	for _, key := range anysort.Keys(n.digests) {
@@ -112,6 +115,16 @@ func (s *Service) readNote() {
 	if len(pending) > 0 {
 		atomicptr.Store(&n.pending, &pending)
 	}
+}
+
+// noteUsersAsSeen begins the note after a restore onto a new disk. The files may have passwords that the group has revoked.
+func (s *Service) noteUsersAsSeen() {
+	for _, e := range s.file.shared {
+		if e.edit != nil {
+			s.note.digests[e.key] = e.digest()
+		}
+	}
+	s.writeNote()
 }
 
 // removal returns the entry for a line that is gone. The default user keeps its password and rules. A setting keeps
