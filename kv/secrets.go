@@ -47,7 +47,8 @@ func HidePasswords(batch []byte, commands [][]byte) []byte {
 		}
 		_, logged = clienttag.Cut(logged) // the commands of a pipeline share their head and their tag
 		hidden := bytes.Clone(logged)
-		if c, err := DecodeCommand(hidden); err == nil && overwritePasswords(c.Args) {
+		c, _ := DecodeCommand(hidden) // another kind of command has no arguments
+		if overwritePasswords(c.Args) {
 			batch = bytes.ReplaceAll(batch, logged, hidden)
 		}
 	}

@@ -55,7 +55,10 @@ func (rt *Router) allowedLevel(ctx context.Context, supported release.Level) rel
 	}
 	for _, g := range rt.View().Placed.Groups {
 		supported = min(supported, ask(g.Servers, 1))
-		if supported >= release.ClusterBackups && rt.View().Level < release.ClusterBackups && !rt.mayTakeBackupKey(ctx, g.Servers) {
+		if supported < release.ClusterBackups || rt.View().Level >= release.ClusterBackups {
+			continue
+		}
+		if !rt.mayTakeBackupKey(ctx, g.Servers) {
 			supported = release.ClusterBackups - 1
 		}
 	}
