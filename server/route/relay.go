@@ -46,6 +46,7 @@ type relayed struct {
 	awaited bool // its publisher waits for the reply, even if it has a majority
 	votes   bool // its member counts for a majority
 	notice  bool // its loss is not counted
+	failed  bool // once, at least
 }
 
 // Envelope has the encoded PUBLISH or SPUBLISH commands for some members. All envelopes of a call have the same messages.
@@ -318,6 +319,9 @@ func (rt *Router) runRelay(addr string, to *relay) {
 func (all *relays) next(to *relay) (commands [][]byte) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+	if len(to.queue) > 0 && to.queue[0].failed { // the others may have answered since, and a later subscriber must not get it
+		all.keepNeeded(to)
+	}
 	for i, size := 0, int64(0); i < len(to.queue) && size < relayWindow; i++ {
 		commands, size = append(commands, to.queue[i].command), size+to.queue[i].size()
 	}
@@ -336,6 +340,9 @@ func (all *relays) finish(to *relay, replies []resp.Value, failed, timely bool) 
 	}
 	to.queue = to.queue[len(replies):]
 	if failed {
+		for i := range to.queue {
+			to.queue[i].failed = true
+		}
 		all.keepNeeded(to)
 	}
 	to.late = failed || !timely || to.late && to.bytes > relayWindow
@@ -352,15 +359,18 @@ func (all *relays) end(to *relay, m *relayed, reply resp.Value) {
 	*m = relayed{}
 }
 
+// keepNeeded ends the failed commands that no publisher needs.
 func (all *relays) keepNeeded(to *relay) {
 	var needed []relayed
 	for i := range to.queue {
 		m := &to.queue[i]
-		if all.closed || !m.isNeeded() {
+		if m.failed && (all.closed || !m.isNeeded()) {
 			all.end(to, m, resp.Value{})
 			continue
 		}
-		m.release()
+		if m.failed {
+			m.release()
+		}
 		needed = append(needed, *m)
 	}
 	to.queue = needed
