@@ -29,7 +29,7 @@ APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 # The commits of the releases 0.1 to 0.7. tests/upgrade names them too.
 RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200 eb5f0121
 
-# With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades and make apidiff then
+# With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades then
 # use the last release, and an older one.
 ifneq ($(shell echo '$(TURN)' | grep -Ecx '(all|[0-9]{1,18})?'),1)
 $(error TURN=$(TURN): give a whole number, or all)
@@ -320,8 +320,8 @@ $(BIN)/release-%: tests/releases/in-checkout.sh
 	rm -rf $@
 	mv $@.unfinished $@
 
-apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the earlier releases still compile
-	$(ROOMY) PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(BASELINES)
+apidiff: $(APIDIFF_DIR)/apidiff ## check that Go programs written for the last release still compile
+	$(ROOMY) PATH="$(APIDIFF_DIR):$$PATH" $(PROGRESS) tests/releases/apidiff.sh $(lastword $(RELEASES))
 
 $(APIDIFF_DIR)/apidiff:
 	$(ROOMY) GOBIN=$(APIDIFF_DIR) $(PROGRESS) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)

@@ -77,12 +77,8 @@ func (d *Dir) roomFor(image replica.Image) error {
 	return nil
 }
 
-// ReadSnapshot returns a chunk of a snapshot or of its value files for a peer.
-func (d *Dir) ReadSnapshot(task replica.SnapshotReadTask) ([]byte, error) {
-	return d.ReadSnapshotInto(nil, task)
-}
-
-// ReadSnapshotInto is [Dir.ReadSnapshot] with a result somewhere in buffer, if that has 128 KiB more than the chunk.
+// ReadSnapshotInto returns a chunk of a snapshot or of its value files for a peer. The result lies somewhere in buffer,
+// if that has 128 KiB more than the chunk.
 func (d *Dir) ReadSnapshotInto(buffer []byte, task replica.SnapshotReadTask) ([]byte, error) {
 	return d.values.manifest(uint64(task.Slot)).ReadChunk(buffer, d.values.Disk, task.Offset, task.Limit)
 }

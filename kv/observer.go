@@ -21,7 +21,7 @@ type Observer interface {
 	// shard was emptied, or has left or arrived.
 	ChangedAll()
 	// Read reports a key on which the reply of a script or a transaction may depend. It precedes the changes of the command
-	// if one of them has outdated the read, and otherwise follows them. So do the [Prepared.FinalReads].
+	// if one of them has outdated the read, and otherwise follows them. So do the reads behind the last write of a transaction.
 	Read(key []byte)
 }
 
@@ -97,15 +97,6 @@ func (o *observers) shardLeft(id shard.ID, d *keyspace.ShardData) {
 			}
 		})
 	})
-}
-
-// FinalReads returns the number of keys at the end of [Prepared.Reads] that a transaction
-// reads after its last write. Its own changes do not outdate these replies.
-func (p *Prepared) FinalReads() int {
-	if p.transaction == nil {
-		return 0
-	}
-	return len(p.transaction.finalReads())
 }
 
 // EarlyReads returns those [Prepared.Reads] of a transaction that the store does not report. It reports the reads of scripts, and

@@ -70,11 +70,6 @@ func (p *Prepared) WordsWithDatabase() [][]byte {
 	return append([][]byte{[]byte("DISKV.DB"), strconv.AppendUint(nil, uint64(p.Command.DB), 10)}, p.Words()...)
 }
 
-// NeedsLeader reports whether only the leader can answer a query.
-//
-// Deprecated: every member can answer every query, so the result is always false.
-func (p *Prepared) NeedsLeader() bool { return false }
-
 // Reads returns the keys that the command only reads. A client may cache the reply until
 // one of them changes, unless loose is set. A loose reply also depends on other keys, or
 // may be an old one of a session.

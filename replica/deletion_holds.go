@@ -172,20 +172,6 @@ func (u *deletionHolds) shrinking(now int64) bool {
 	return m != nil && m.Shrinking() != 0 && now < m.Shrinking()+int64(deletionPause*u.opts.IdleTime)
 }
 
-// ReplaceDamagedLog takes a snapshot from memory, so that the log before it can be dropped. The holds
-// end, because they would keep the damage for the next start. It reports false if a snapshot is
-// under way.
-//
-// Deprecated: [Replica.FilesDamaged] also replaces the entries that no snapshot covers.
-func (r *Replica) ReplaceDamagedLog() bool {
-	if holds := r.deletionHolds.holds; len(holds) > 0 {
-		r.out.warn("the log is damaged: the state before a mass deletion is no longer kept", "snapshot", holds[0].Slot)
-		r.deletionHolds.keep(nil)
-		r.dropCovered()
-	}
-	return r.TakeSnapshot()
-}
-
 // logRuler estimates the size of the log after a slot. It remembers the offsets of some entries.
 //
 // Invariants:

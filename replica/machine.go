@@ -184,12 +184,6 @@ type Stalling interface {
 	Stalled() uint64
 }
 
-// Witnessed is the former name of [Digester].
-type Witnessed = Digester
-
-// Attributed is the former name of [CommandTracer].
-type Attributed = CommandTracer
-
 // machine is a state machine with its optional interfaces, which are nil if it lacks them. They are
 // resolved once, so no command pays for a type assertion, and this list shows all that a machine can
 // offer. A method with a wrong signature switches its feature off without an error. So whoever wires a

@@ -17,11 +17,12 @@ var rewrite = flag.Bool("rewrite", false, "write the list of exports instead of 
 
 const exportsFile = "testdata/exports.txt"
 
+// isPublic reports whether docs/go.md offers a package.
 func isPublic(p *types.Package) bool {
-	return p.Name() != "main" && !slices.Contains(strings.Split(p.Path(), "/"), "internal")
+	return slices.Contains(strings.Fields("client server server/config wal snapshot paxos"), strings.TrimPrefix(p.Path(), module+"/"))
 }
 
-// exports returns the names that other modules can use, sorted.
+// exports returns the names that later releases must keep, sorted.
 func exports(sources map[string][]*ast.File) (names []string) {
 	r := newResolver(sources)
 	r.onlyDeclarations = true
@@ -42,7 +43,7 @@ func exports(sources map[string][]*ast.File) (names []string) {
 	return slices.Compact(names)
 }
 
-// exportedMembers returns the fields and methods of a type. An alias of an internal type makes them public too.
+// exportedMembers returns the fields and methods of a type. An alias of another type makes them public too.
 func exportedMembers(object types.Object) (names []string) {
 	name, isType := object.(*types.TypeName)
 	if !isType {
@@ -92,8 +93,8 @@ func TestExportsAreSeen(t *testing.T) {
 	sources := make(map[string][]*ast.File)
 	for path, source := range map[string]string{
 		"diskv/cmd/tool":       `package main; func Run() {}`,
-		"diskv/a/internal/low": `package low; type T struct{ F int }; func (*T) M() {}; func Hidden() {}`,
-		"diskv/a": `package a; import "diskv/a/internal/low"
+		"diskv/low": `package low; type T struct{ F int }; func (*T) M() {}; func Hidden() {}`,
+		"diskv/wal": `package wal; import "diskv/low"
 			const C, c = 1, 2
 			var V S
 			func F() {}
@@ -110,5 +111,5 @@ func TestExportsAreSeen(t *testing.T) {
 		require.NoError(t, err)
 		sources[path] = []*ast.File{file}
 	}
-	require.Equal(t, strings.Fields("a.C a.F a.I a.I.M a.Low a.Low.F a.Low.M a.S a.S.Promoted a.S.Value a.S.X a.Same a.V"), exports(sources))
+	require.Equal(t, strings.Fields("wal.C wal.F wal.I wal.I.M wal.Low wal.Low.F wal.Low.M wal.S wal.S.Promoted wal.S.Value wal.S.X wal.Same wal.V"), exports(sources))
 }

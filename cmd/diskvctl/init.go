@@ -69,7 +69,7 @@ func (a *app) orderForming(ctx context.Context, address string) (m member, err e
 		}
 		return ""
 	})
-	if err != nil && !formedByChart(address, err) {
+	if err != nil {
 		return m, err
 	}
 	for {
@@ -85,13 +85,6 @@ func (a *app) orderForming(ctx context.Context, address string) (m member, err e
 		case <-time.After(pollInterval):
 		}
 	}
-}
-
-// formedByChart reports whether an error of DISKV.INIT means that the Helm chart was quicker. Scripts for
-// the chart of release 0.4 still call init.
-func formedByChart(address string, err error) bool {
-	_, inPod := pod.At(address)
-	return inPod && strings.Contains(err.Error(), "the group has formed already")
 }
 
 // allUp reports whether each member is ready, as far as diskvctl can see it.

@@ -339,13 +339,6 @@ func TestAStuckFirstInstallationIsNoGroup(t *testing.T) {
 	})
 }
 
-func TestInitSucceedsOnAGroupOfTheChart(t *testing.T) {
-	formed := client.ErrorReply("ERR the group has formed already: there is nothing to do")
-	require.True(t, formedByChart(firstPod, formed))
-	require.False(t, formedByChart("10.0.0.1:7379", formed))
-	require.False(t, formedByChart(firstPod, client.ErrorReply("ERR this group has run before")))
-}
-
 func TestKubernetesCommandsCheckTheirInputFirst(t *testing.T) {
 	for line, want := range map[string]string{
 		"run -- sh":                     "must begin with diskvctl or diskvlog",

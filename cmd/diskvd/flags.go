@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -152,16 +151,4 @@ func (o *serveOptions) warnOfRelativeArchive(location string) {
 		o.warnings.add(fmt.Sprintf("--archive %s is relative, so a start in another directory moves the archive, even after diskvctl option set: give %s",
 			location, config.ArchiveLocation(location)))
 	}
-}
-
-// doubleDashes accepts -dir for --dir, as Go's package flag did before release 0.1.
-func doubleDashes(args []string) []string {
-	args = slices.Clone(args)
-	for i, arg := range args {
-		flag, _, _ := strings.Cut(arg, "=")
-		if name, ok := strings.CutPrefix(flag, "-"); ok && (name == "help" || slices.Contains(cli.ServerSettings, name)) {
-			args[i] = "-" + arg
-		}
-	}
-	return args
 }

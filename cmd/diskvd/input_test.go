@@ -29,18 +29,18 @@ func optionsOf(t *testing.T, args ...string) (opts server.Options, warned string
 		opts, err = o.options(cmd)
 		return err
 	}
-	err = (&cli.Program{OnWarning: o.warnings.add}).Execute(t.Context(), cmd, doubleDashes(args))
+	err = (&cli.Program{OnWarning: o.warnings.add}).Execute(t.Context(), cmd, args)
 	return opts, strings.Join(o.warnings.texts, "\n"), err
 }
 
 func TestSlipInPeersMakesNoSeparateStore(t *testing.T) {
 	for line, want := range map[string]string{
-		"--listen b:2 --peers a:1 --peers b:2 --peers c:3":     "a:1,b:2,c:3",
-		"--listen b:2 --peers a:1,b:2 --peers a:1,b:2":         "a:1,b:2",
-		"--listen b:2 --peers a:1;b:2":                         "a:1,b:2",
-		"--listen :1 --peers 127.0.0.1:1":                      "127.0.0.1:1",
-		"--listen :1 --peers a:2 --advertise a:2":              "a:2",
-		"-listen b:2 -peers=a:1,b:2 -read lease --read=quorum": "a:1,b:2",
+		"--listen b:2 --peers a:1 --peers b:2 --peers c:3":        "a:1,b:2,c:3",
+		"--listen b:2 --peers a:1,b:2 --peers a:1,b:2":            "a:1,b:2",
+		"--listen b:2 --peers a:1;b:2":                            "a:1,b:2",
+		"--listen :1 --peers 127.0.0.1:1":                         "127.0.0.1:1",
+		"--listen :1 --peers a:2 --advertise a:2":                 "a:2",
+		"--listen b:2 --peers=a:1,b:2 --read lease --read=quorum": "a:1,b:2",
 	} {
 		opts, warned, err := optionsOf(t, strings.Fields(line)...)
 		require.NoError(t, err, line)

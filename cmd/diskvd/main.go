@@ -71,7 +71,6 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 	adviseOnSplitLists(root, proxy, shardmaster)
 	root.SetHelpCommand(nil) // cobra's default
 	root.SetVersionTemplate("diskvd {{.Version}}\n")
-	args = doubleDashes(args)
 	if mayAskForCheck(args, env) {
 		member.parseAllFlags(root)
 		master.parseAllFlags(shardmaster)

@@ -67,7 +67,7 @@ func convertAndStart(t *testing.T, name string, a, b int, change func(*server.Op
 	dirs := []string{name + "-0", name + "-1", name + "-2"}
 	expect(t, fmt.Sprintf("convert --out %s.genesis %s %s", name, dirs[a], dirs[b]), cli.ExitOK, "recover --install")
 	for i, dir := range dirs {
-		expect(t, fmt.Sprintf("recover --install %s.genesis --dir %s --index %d --read lease", name, dir, i), cli.ExitOK, "now belongs")
+		expect(t, fmt.Sprintf("recover --install %s.genesis --dir %s --index %d", name, dir, i), cli.ExitOK, "now belongs")
 	}
 	return startOld(t, dirs, change)
 }
@@ -177,7 +177,7 @@ func TestConvertQuarantinedMembers(t *testing.T) {
 		for _, name := range []string{"/wal", "/snapshot"} {
 			require.NoError(t, os.Rename(dir+name, lost[i]+name))
 		}
-		expect(t, "recover --force-new-group --out g --dir "+dir+" --put-aside "+lost[i], cli.ExitFailure, "diskvlog convert")
+		expect(t, "recover --force-new-group --out g --dir "+dir+" --quarantined "+lost[i], cli.ExitFailure, "diskvlog convert")
 	}
 	expect(t, "convert --out g "+strings.Join(lost, " "), cli.ExitOK, "up to 45")
 }

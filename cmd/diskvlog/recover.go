@@ -14,7 +14,7 @@ import (
 
 func (a *app) recover() *cobra.Command {
 	var force, dropValues bool
-	var dir, quarantined, out, install, read string
+	var dir, quarantined, out, install string
 	var index int
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Start a new group from a surviving member (last resort)", Args: cli.Arguments(0, 0),
@@ -39,8 +39,6 @@ their previous groups, or are empty.`,
 			switch {
 			case force == (install != ""):
 				return cli.Usage("recover: pass either --force-new-group or --install FILE")
-			case read != "quorum" && read != "lease":
-				return cli.Usage("recover: --read %q: must be quorum or lease", read)
 			case dir == "":
 				return cli.Usage("recover: --dir is required")
 			case force && out == "":
@@ -68,10 +66,6 @@ their previous groups, or are empty.`,
 	f.StringVar(&out, "out", "", "`file` to write")
 	f.StringVar(&install, "install", "", "`file` that --force-new-group wrote")
 	f.IntVar(&index, "index", -1, "position of the member in --peers")
-	// The release before 0.1 had these flags.
-	f.StringVar(&quarantined, "put-aside", "", "the same as --quarantined")
-	f.StringVar(&read, "read", "quorum", "quorum or lease; both mean quorum reads")
-	f.Lookup("put-aside").Hidden, f.Lookup("read").Hidden = true, true
 	return cmd
 }
 

@@ -30,13 +30,7 @@ func IsArchive(location string) bool {
 		(strings.Contains(location, "://") || archive.IsHistory(location) || has(archive.IsHistory))
 }
 
-// OpenArchive lists the only history at a location.
-func OpenArchive(ctx context.Context, location string) (*Archive, error) {
-	h, err := archive.Find(ctx, location)
-	return &Archive{h, ctx}, err
-}
-
-// OutlineArchive is OpenArchive in little memory. See [archive.Outlines].
+// OutlineArchive lists the only history at a location, in little memory. See [archive.Outlines].
 func OutlineArchive(ctx context.Context, location string) (*Archive, error) {
 	all, err := archive.Outlines(ctx, location)
 	if err != nil {

@@ -36,7 +36,6 @@ type Dispatcher struct {
 	level    release.Level // of the group
 	space    logSpace
 	rewrites rewrites
-	blocked  int // change of the number of blocked clients of other members
 }
 
 var (
@@ -80,14 +79,6 @@ func (d *Dispatcher) Step() (busy bool) {
 		busy = d.Waiters.Step()
 	}
 	return busy || d.replica.HasRequests()
-}
-
-// TakeBlocked returns by how many the blocked clients of other members have grown since the last call.
-//
-// Deprecated: each member counts its own blocked clients.
-func (d *Dispatcher) TakeBlocked() (change int) {
-	change, d.blocked = d.blocked, 0
-	return change
 }
 
 // Holds implements [replica.Dispatcher].
@@ -239,7 +230,6 @@ type waiter struct {
 	dispatcher *Dispatcher
 	at         *replica.Waiter
 	last       replica.Reply // see [replica.Replica.EndWait]
-	counted    bool          // in Dispatcher.blocked
 }
 
 func (w *waiter) Attempt(command []byte, follows bool) {
@@ -258,17 +248,10 @@ func (w *waiter) Finish(reply replica.Reply) {
 }
 
 func (w *waiter) Blocked([]byte) {
-	w.counted = w.at.Token == nil
-	if w.counted {
-		w.dispatcher.blocked++
-	}
 	w.dispatcher.replica.Block(w.at, w.Ticket)
 }
 
 func (w *waiter) Answer(reply []byte) {
-	if w.counted {
-		w.dispatcher.blocked--
-	}
 	w.last.Data = reply
 	w.dispatcher.replica.EndWait(w.at, w.last)
 }

@@ -124,7 +124,7 @@ func (rt *Router) CopyChanges() bool {
 // askLeaderToCatchUp reports whether the leader of a view has caught up with all its peers.
 func (rt *Router) askLeaderToCatchUp(ctx context.Context, v *View) bool {
 	if v.Leading {
-		_, refusal := rt.CatchUp(nil, v.group, v.Placed.Lineage, nil)
+		_, refusal := rt.CatchUpOn(nil, migrate.Programs, v.group, v.Placed.Lineage, nil)
 		return refusal == ""
 	}
 	ctx, cancel := context.WithCancel(ctx)
@@ -297,11 +297,6 @@ func readPeers(v resp.Value) (peers []shard.Group) {
 
 const errNotLeading = "TRYAGAIN this member does not lead"
 
-// CatchUp is [Router.CatchUpOn] for programs.
-func (rt *Router) CatchUp(dst []byte, id shard.GroupID, lineage uint64, from *shard.Group) (out []byte, refusal string) {
-	return rt.CatchUpOn(dst, migrate.Programs, id, lineage, from)
-}
-
 // CatchUpOn makes the leader of the group with that number and lineage copy another group's changes
 // of a topic, or with nil all changes of all peers that answer. It appends the group's peers.
 // The refusal is empty, or an error reply.
@@ -345,11 +340,6 @@ func (rt *Router) CatchUpOn(dst []byte, topic *migrate.Topic, id shard.GroupID, 
 		return dst, refusal
 	}
 	return appendPeers(dst, peers), ""
-}
-
-// ReadPrograms is [Router.ReadChanges] for programs.
-func (rt *Router) ReadPrograms(dst []byte, id shard.GroupID, lineage, incarnation, version uint64) (out []byte, refusal string) {
-	return rt.ReadChanges(dst, migrate.Programs, id, lineage, incarnation, version)
 }
 
 // ReadChanges appends the changes of a topic that follow a version of an incarnation of

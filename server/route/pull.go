@@ -13,23 +13,13 @@ import (
 	"diskv/shard/migrate"
 )
 
-// Pull is [Router.PullAt] for a group of the first feature level.
-func (rt *Router) Pull(dst []byte, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
-	return rt.PullAt(dst, release.First, lineage, config, to, cursor, limit, offset)
-}
-
-// PullAt is [Router.PullInto] for a group that does not tell its free memory.
-func (rt *Router) PullAt(dst []byte, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
-	return rt.PullInto(dst, nil, false, level, lineage, config, to, cursor, limit, offset)
-}
-
-// PullInto appends the next chunk, or a part of it, of the shards that a config moves from
+// Pull appends the next chunk, or a part of it, of the shards that a config moves from
 // this group to another. free, which may be nil, and level are those of the asking group. An heir gets only
 // sealed batches. The refusal is empty, or an error reply.
 //
 // The keys of a frozen batch never change, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
-func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
+func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
 	batch, err := kv.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
@@ -59,7 +49,7 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level rele
 			applied = h.Config != nil && h.Config.Num >= config
 			waits = store.MayFreeze(config, to, batch)
 			if waits && leading {
-				rt.node.Loop().Mover().WantedInChunks(level, config, to, batch, chunkBytes)
+				rt.node.Loop().Mover().Wanted(level, config, to, batch, chunkBytes)
 			}
 			if waits && leading && free != nil {
 				rt.node.Loop().Mover().Offered(config, to, *free)
@@ -83,7 +73,7 @@ func (rt *Router) PullInto(dst []byte, free *kv.ShardSize, heir bool, level rele
 	case found:
 		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, chunkBytes)
 		if err == nil {
-			out, err = migrate.AppendDatedPart(dst, chunk, offset, maxPart, level, logTime)
+			out, err = migrate.AppendPart(dst, chunk, offset, maxPart, level, logTime)
 		}
 		if err != nil {
 			return dst, migrate.ChunkRefusal(v.group, err)

@@ -36,22 +36,13 @@ type freezeProposal struct {
 	before kv.Departure // the state at that time
 }
 
-// Wanted is [Mover.WantedAt] for a group of the first feature level.
-func (m *Mover) Wanted(config uint64, to shard.GroupID, batch uint32) {
-	m.WantedAt(release.First, config, to, batch)
-}
-
-// WantedAt records that a group of a feature level has asked for a batch that is not
+// Wanted records that a group of a feature level has asked for a batch that is not
 // frozen yet. The asking group is at that config and has all earlier batches. So the batch
 // may be frozen, unless the level is too low to install it. The asking group differs from
 // the target if that was forfeited.
-func (m *Mover) WantedAt(level release.Level, config uint64, to shard.GroupID, batch uint32) {
-	m.WantedInChunks(level, config, to, batch, 0)
-}
-
-// WantedInChunks is [Mover.WantedAt] for a group that asks for chunks of a number of bytes. A busy group, or one with
-// little memory, asks for small chunks, and gets small batches.
-func (m *Mover) WantedInChunks(level release.Level, config uint64, to shard.GroupID, batch uint32, chunkBytes int) {
+//
+// It asks for chunks of a number of bytes. A busy group, or one with little memory, asks for small chunks, and gets small batches.
+func (m *Mover) Wanted(level release.Level, config uint64, to shard.GroupID, batch uint32, chunkBytes int) {
 	i := m.findFreeze(config, to)
 	if i < 0 {
 		i = len(m.freezes)

@@ -21,10 +21,10 @@ func TestNoBatchIsFrozenForAGroupOfALowerLevel(t *testing.T) {
 	state := kv.Migration{Group: 1, Config: &shard.Config{Num: 5}, Settled: 5, Outgoing: []kv.Departure{
 		{Config: 5, To: shard.Group{ID: 2}, Waiting: 10},
 	}}
-	m.WantedAt(release.First, 5, 2, 0)
+	m.Wanted(release.First, 5, 2, 0, 0)
 	require.Empty(t, m.Step(0, true, 1, state).Propose)
 	require.Contains(t, m.Problem(), "wanted at feature level 0.1 and this group has 0.2")
-	m.WantedAt(release.Second, 5, 2, 0)
+	m.Wanted(release.Second, 5, 2, 0, 0)
 	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, m.Step(1, true, 1, state).Propose)
 	require.Empty(t, m.Problem())
 }

@@ -9,15 +9,10 @@ import (
 	"diskv/kv"
 )
 
-// AppendPart is [AppendDatedPart] for a target of an earlier level.
-func AppendPart(dst, chunk []byte, offset int64, most int) ([]byte, error) {
-	return AppendDatedPart(dst, chunk, offset, most, release.First, 0)
-}
-
-// AppendDatedPart appends the reply to DISKV.PULL: the length of the chunk, and at most most bytes of it from offset on.
+// AppendPart appends the reply to DISKV.PULL: the length of the chunk, and at most most bytes of it from offset on.
 // If the level of the target allows it, the present log time of this member follows, in ns. The chunk cannot have that
 // time, because its parts may come from different members.
-func AppendDatedPart(dst, chunk []byte, offset int64, most int, target release.Level, logTime int64) ([]byte, error) {
+func AppendPart(dst, chunk []byte, offset int64, most int, target release.Level, logTime int64) ([]byte, error) {
 	if offset >= int64(len(chunk)) {
 		return dst, fmt.Errorf("offset %d: the chunk has %d bytes", offset, len(chunk))
 	}
@@ -35,7 +30,7 @@ func AppendDatedPart(dst, chunk []byte, offset int64, most int, target release.L
 	return dst, nil
 }
 
-// readPart parses a reply of [AppendDatedPart]. more reports whether the chunk continues.
+// readPart parses a reply of [AppendPart]. more reports whether the chunk continues.
 func readPart(v resp.Value, offset int) (part []byte, more, ok bool) {
 	if len(v.Elems) < 2 || len(v.Elems[1].Str) == 0 || v.Elems[0].Int > kv.MaxChunkBytes {
 		return nil, false, false

@@ -80,11 +80,6 @@ func Peers(h *kv.Migration) (peers []shard.Group) {
 	return peers
 }
 
-// CatchUp is [Mover.CatchUpOn] for [Programs].
-func (m *Mover) CatchUp(from []shard.Group, done func(complete bool)) {
-	m.CatchUpOn([]*Topic{Programs}, from, done)
-}
-
 // CatchUpOn copies all changes of shared topics that some groups have at the time of the call. A
 // later step calls done, unless there is nothing to wait for. complete is false if a group
 // has not answered in time, or if this member does not lead.

@@ -200,7 +200,7 @@ func TestACatchUpPassesOverASilentGroup(t *testing.T) {
 	w.groups[2].command("FUNCTION", "LOAD", libraryOf("l", "f", 1))
 	var results []bool
 	g := w.groups[0]
-	g.mover.CatchUp(migrate.Peers(new(g.store.Migration())), func(complete bool) { results = append(results, complete) })
+	g.mover.CatchUpOn([]*migrate.Topic{migrate.Programs}, migrate.Peers(new(g.store.Migration())), func(complete bool) { results = append(results, complete) })
 	w.until("the catch-up ends", func() bool { return len(results) > 0 })
 	require.Equal(t, []bool{false}, results)
 	require.Equal(t, ":1\r\n", g.command("FCALL", "f", "0"))
@@ -208,9 +208,9 @@ func TestACatchUpPassesOverASilentGroup(t *testing.T) {
 
 func TestProgramsStayWithinTheirCluster(t *testing.T) {
 	store := newSharingWorld(t, 1, 1).groups[0].store
-	require.Empty(t, migrate.RefusePrograms(store, 1, 0))
+	require.Empty(t, migrate.Programs.Refuse(store, 1, 0))
 	for _, refusal := range []string{
-		migrate.RefusePrograms(store, 2, 0), migrate.RefusePrograms(store, 1, 9), migrate.RefusePrograms(kv.NewSharded(1), 1, 0),
+		migrate.Programs.Refuse(store, 2, 0), migrate.Programs.Refuse(store, 1, 9), migrate.Programs.Refuse(kv.NewSharded(1), 1, 0),
 	} {
 		require.True(t, strings.HasPrefix(refusal, "ERR "), refusal)
 	}

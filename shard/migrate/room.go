@@ -65,7 +65,7 @@ func (m *Mover) MeasureShards(store *kv.Store, room int64) {
 // SetFreeHeap records the result of [kv.Store.HeapForShards] before a step.
 func (m *Mover) SetFreeHeap(bytes int64) { m.freeHeap = bytes }
 
-// Offered records the free memory of a group that has asked for a batch. It follows [Mover.WantedInChunks].
+// Offered records the free memory of a group that has asked for a batch. It follows [Mover.Wanted].
 func (m *Mover) Offered(config uint64, to shard.GroupID, free kv.ShardSize) {
 	if i := m.findFreeze(config, to); i >= 0 {
 		m.freezes[i].offer = &free

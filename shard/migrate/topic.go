@@ -68,13 +68,3 @@ func (t *Topic) AppendChanges(dst []byte, store *kv.Store, incarnation, knownInc
 	dst = appendBool(resp.AppendInt(dst, int64(changes.Last)), changes.More)
 	return resp.AppendBulk(dst, changes.Encoded)
 }
-
-// RefusePrograms is [Topic.Refuse] for [Programs].
-func RefusePrograms(store *kv.Store, id shard.GroupID, lineage uint64) string {
-	return Programs.Refuse(store, id, lineage)
-}
-
-// AppendPrograms is [Topic.AppendChanges] for [Programs].
-func AppendPrograms(dst []byte, store *kv.Store, incarnation, knownIncarnation, knownVersion uint64) []byte {
-	return Programs.AppendChanges(dst, store, incarnation, knownIncarnation, knownVersion)
-}

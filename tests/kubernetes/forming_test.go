@@ -12,7 +12,7 @@ import (
 
 const (
 	formingLog = "kubectl logs -l diskv/form=diskv --tail -1 --ignore-errors"
-	// initialize is how a script for release 0.4 forms the group.
+	// initialize is how a person forms the group.
 	initialize = "kubectl exec diskv-0 -- diskvctl --timeout 5m init diskv-0.diskv-members.$NAMESPACE.svc.cluster.local:7379"
 	// render treats the chart as Argo CD does: there is no release, and the templates see no cluster.
 	render = "helm template diskv packaging/helm --namespace $NAMESPACE --no-hooks --set members=1 "
@@ -53,7 +53,7 @@ func formOnlyOnce(g *group, pods []string) {
 	w := g.install(size)
 	g.await(formingLog, "the group has formed")
 	record := g.record()
-	g.run(initialize)
+	g.refuses(initialize, "the group has formed already")
 
 	g.step("empty volumes form no group: not at a start, an upgrade or a rollback")
 	g.unmountVolumes(pods...)

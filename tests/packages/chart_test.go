@@ -42,7 +42,6 @@ func TestChartRunsAGroup(t *testing.T) {
 	k.await("set +e\n"+k.probes["diskv-0"]+"true", "ok\nok\nnot ready")
 	require.Contains(t, k.form("diskv"), "the group has formed: 3 members")
 	k.run("kubectl delete pod diskv-0 --force")
-	k.run("kubectl exec diskv-0 -- diskvctl --timeout 1m init diskv-0.diskv-members.default.svc.cluster.local:7379") // as for release 0.4
 	k.awaitReady("diskv")
 	k.await(page[1], "can lose 1 more")
 	k.refuses("kubectl exec diskv-0 -- diskvctl backup verify /backups", "diskvctl kubernetes run")

@@ -17,16 +17,6 @@ func Patiently(tb testing.TB) context.Context {
 	return ctx
 }
 
-// SkipIfShort skips a test of real processes under go test -short.
-//
-// Deprecated: Give the test the build tag e2e.
-func SkipIfShort(tb testing.TB) {
-	tb.Helper()
-	if testing.Short() {
-		tb.Skip("-short starts no diskvd processes")
-	}
-}
-
 // StartCluster starts a cluster that ends with the test. A panic of any process fails the
 // test, and a failed test shows the logs of all members.
 func StartCluster(tb testing.TB, o Options) *Cluster {

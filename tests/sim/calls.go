@@ -287,7 +287,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 		fail(migrate.CodeNotYet + " the batch is not sealed yet")
 	case !ok && waits && n.led:
 		n.w.mark("cluster: batch wanted")
-		n.loop.Mover().WantedInChunks(level, uint64(config), shard.GroupID(to), batch, int(limit))
+		n.loop.Mover().Wanted(level, uint64(config), shard.GroupID(to), batch, int(limit))
 		if len(args) > 9 {
 			free := kv.ShardSize{Whole: int64(must(strconv.Atoi(string(args[8])))), Resident: int64(must(strconv.Atoi(string(args[9]))))}
 			free.OfDisk = len(args) > 10 && string(args[10]) == "DISK"
@@ -309,7 +309,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
 			var part []byte
 			if offset, _ := resp.ParseInt(args[5]); err == nil {
-				part, err = migrate.AppendDatedPart(nil, chunk, offset, n.w.piece, level, logTime)
+				part, err = migrate.AppendPart(nil, chunk, offset, n.w.piece, level, logTime)
 			}
 			overtaken := err != nil && n.w.moves.hasThawed // the question may be older than the thaw
 			if otherIncarnation || overtaken || errors.Is(err, kv.ErrUnreadableShards) {

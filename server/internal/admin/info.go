@@ -516,8 +516,6 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 		field(w, "shards_detached", boolInt(st.Moves.Detached))
 		field(w, "migrations_incoming", st.Incoming)
 		field(w, "migrations_outgoing", st.Outgoing)
-		field(w, "handovers_incoming", st.Incoming) // the names of the release before 0.1
-		field(w, "handovers_outgoing", st.Outgoing)
 		s.infoObstacles(w, &st)
 	case paxos.ServicePlain:
 		field(w, "sessions", st.Sessions)

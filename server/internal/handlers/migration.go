@@ -71,7 +71,7 @@ func pull(c *Client, args [][]byte) {
 		c.fail(session.ErrNoMember)
 		return
 	}
-	piece, refusal := c.member.Router.PullInto(nil, free, heir, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
+	piece, refusal := c.member.Router.Pull(nil, free, heir, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)
 	if refusal != "" {
 		c.fail(refusal)
 		return
