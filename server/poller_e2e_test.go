@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/resp"
 	"diskv/server"
 )
 
@@ -95,4 +96,17 @@ func TestFloodOfRefusedCommands(t *testing.T) {
 		require.NoError(t, flooding.Close())
 		sending.Wait()
 	})
+}
+
+// A poller parses commands in its read buffer. WATCH keeps its key while later reads refill that buffer.
+func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
+	g := startGroup(t, 1, overTCP)
+	c := polledConn(t, g.nodes[0].Addr())
+	for _, step := range [][2]string{
+		{"WATCH watched", "+OK"}, {"SET watched changed", "+OK"}, {"MULTI", "+OK"}, {"SET overwrites_the_buffer 1", "+QUEUED"}, {"EXEC", "*-1"},
+	} {
+		_, err := c.Write(resp.AppendCommand(nil, bytes.Fields([]byte(step[0]))...))
+		require.NoError(t, err)
+		requireReplies(t, c, step[1]+"\r\n")
+	}
 }

@@ -1,7 +1,6 @@
 package server_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -49,22 +48,6 @@ func polledConn(t *testing.T, addr string) net.Conn {
 		requireReplies(t, c, ":0\r\n")
 	}
 	return c
-}
-
-// A poller parses commands in its read buffer. WATCH keeps its key while later reads refill that buffer.
-func TestArgumentsOutliveThePollersBuffer(t *testing.T) {
-	bubble.Parallel(t)
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, overTCP)
-		c := polledConn(t, g.nodes[0].Addr())
-		for _, step := range [][2]string{
-			{"WATCH watched", "+OK"}, {"SET watched changed", "+OK"}, {"MULTI", "+OK"}, {"SET overwrites_the_buffer 1", "+QUEUED"}, {"EXEC", "*-1"},
-		} {
-			_, err := c.Write(resp.AppendCommand(nil, bytes.Fields([]byte(step[0]))...))
-			require.NoError(t, err)
-			requireReplies(t, c, step[1]+"\r\n")
-		}
-	})
 }
 
 func TestCommandsInPiecesOfAnySize(t *testing.T) {

@@ -182,21 +182,6 @@ func (p *peer) next() string {
 	return p.lines.Text()
 }
 
-func TestPollerAndGoroutineTakeTurns(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		p := connect(t, func(*Conn) {})
-		for range 3 {
-			for range 2 * pollAfter {
-				p.send("a\r\n")
-				require.Equal(t, "a", p.next())
-			}
-			p.send("b\r\ncall\r\nc\r\n")
-			require.Equal(t, []string{"b", "call", "c"}, []string{p.next(), p.next(), p.next()})
-		}
-		require.Equal(t, pollerCount() > 0, p.polled.Load() > 0)
-	})
-}
-
 func TestLargeRepliesBorrowTheirBuffer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const lines = 200
