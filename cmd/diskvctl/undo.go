@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -24,7 +23,7 @@ import (
 const (
 	// undoTimeout replaces the default of --timeout, because an undo keeps its group busy, and waits for the archive.
 	undoTimeout = time.Minute
-	// planLines is the length of a plan, unless its risks need more. shownWrites is the number of the selected writes in it.
+	// planLines is the length of a plan without its kinds of writes, unless its risks need more. shownWrites is the number of the selected writes in it.
 	planLines, shownWrites = 25, 3
 )
 
@@ -51,17 +50,18 @@ type undoRun struct {
 // undone is the JSON output of undo. Without --yes, the report tells what an undo would do.
 type undone struct {
 	undo.Report
-	Applied     bool           `json:"applied"`
-	Command     string         `json:"command"`
-	Writes      int            `json:"writes"`
-	Commands    map[string]int `json:"commands"`
-	Discarded   int64          `json:"discarded"` // later writes
-	Split       int64          `json:"split"`     // those of them that stay on other keys
-	FirstWrites []*undo.Write  `json:"first_writes"`
-	Skipped     int            `json:"skipped"` // writes of workers
-	Risks       []summary.Risk `json:"risks"`
-	Findings    []keyFinding   `json:"findings"`
-	Offers      []undo.Offer   `json:"offers,omitempty"`
+	Applied     bool             `json:"applied"`
+	Command     string           `json:"command"`
+	Writes      int              `json:"writes"`
+	Commands    map[string]int   `json:"commands"`
+	Discarded   int64            `json:"discarded"` // later writes
+	Split       int64            `json:"split"`     // those of them that stay on other keys
+	FirstWrites []*undo.Write    `json:"first_writes"`
+	Skipped     int              `json:"skipped"` // writes of workers
+	Kinds       []undo.WriteKind `json:"kinds"`
+	Risks       []summary.Risk   `json:"risks"`
+	Findings    []keyFinding     `json:"findings"`
+	Offers      []undo.Offer     `json:"offers,omitempty"`
 }
 
 func (a *app) undoCommand() *cobra.Command {
@@ -74,15 +74,15 @@ func (a *app) undoCommand() *cobra.Command {
 function libraries return too. Select the writes with --slot, or with --since and --until. diskvlog history lists
 them. LOCATION is the archive, the directory of a member, or diskv://HOST:PORT for a running member.
 
-Without --yes, undo only prints its plan, with the risks first. A key that a client has changed since is a conflict:
+Without --yes, undo only prints its plan, with its risks. A key that a client has changed since is a conflict:
 it is left alone, and the exit status is 7. So are the other keys of its command, transaction or script, unless that
 only removes. --merge returns the lost elements to a collection that is a conflict, such as a busy queue. --fields
 returns the replaced fields of a hash. --into restores the former values under other names. After an interruption,
 run the command that the plan has printed. It skips the keys that are done.
 
 --kind deletion, --kind removal and --merge skip the pops, moves and acknowledgements of workers, unless --slot,
---client or --by names them. The log cannot always tell work from a mistake. So the plan counts the writes that it
-skips, and the selected ones that recur like routine work. Each count has the value for --include or --skip.
+--client or --by names them. The log cannot always tell work from a mistake. So the plan lists each kind of write
+in its range, and says whether it is selected. Each kind has a shape, which is the value for --include or --skip.
 
 The user needs INFO, @transaction and the right to write the keys. For collections, it also writes diskv-import:*.`,
 		Example: `  diskvctl undo --from /var/backups/diskv/archive --slot 18.1
@@ -106,8 +106,8 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f := cmd.Flags()
 	f.StringVar(&r.from, "from", "", "`location` of the log")
 	f.AddFlagSet(selecting)
-	f.StringSliceVar(&r.how.Skip, "skip", nil, "leave out the writes of these `shapes`, which a plan names as routine")
-	f.StringSliceVar(&r.how.Include, "include", nil, "take back the writes of these `shapes`, which a plan skips as work")
+	f.StringSliceVar(&r.how.Skip, "skip", nil, "leave out the writes of these `shapes`, which a plan lists")
+	f.StringSliceVar(&r.how.Include, "include", nil, "take back the writes of these `shapes`, although they look like work, or are destructive writes of another --kind")
 	r.access.AddFlags(f)
 	f.BoolVar(&r.how.Merge, "merge", false, "return the lost elements to a collection that a client has changed since")
 	f.BoolVar(&r.how.Fields, "fields", false, "return the replaced fields and scores that no client has written since, and keep the later writes of the others")
@@ -118,7 +118,7 @@ The user needs INFO, @transaction and the right to write the keys. For collectio
 	f.BoolVar(&r.how.Force, "force", false, "let a full cache evict other keys; with --merge, accept that old and new jobs share ids")
 	f.Var(&r.how.Preview, "previewed", "limit --overwrite and --force to the `state` that a plan has seen; its command has the value")
 	f.BoolVar(&r.yes, "yes", false, "carry the plan out")
-	f.IntVar(&r.listed, "list", 100, "name this many keys for each reason; without the flag, only --json does; all are counted")
+	f.IntVar(&r.listed, "list", 100, "name this many kinds of writes, and keys for each reason; without the flag, only --json names keys; all are counted")
 	return memguard.Protect(cmd)
 }
 
@@ -242,7 +242,6 @@ func (r *undoRun) undo(ctx context.Context, source *history.Source, selection *h
 	if err != nil {
 		return fmt.Errorf("%w (%s written so far; to continue, run %s)", err, written, r.out.Command)
 	}
-	r.out.Offers = u.Useful(ctx, r.out.Offers) // only now, because they run after this undo, and must not delay it
 	return r.conclude()
 }
 
@@ -260,17 +259,13 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 		r.say("and %s", cli.Count(more, "more write"))
 	}
 	o.Commands = u.Commands()
-	if o.Writes > 1 {
-		r.say("selected: %s", o.commandCounts())
-	}
+	o.Kinds = u.Kinds(r.listed)
+	r.printKinds()
 	o.Report, err = u.Plan(ctx)
 	o.Discarded = u.Discarded()
 	o.Split = u.Split()
 	if err == nil {
-		o.Offers = u.Offers(r.yes)
-		if !r.yes {
-			o.Offers = u.Useful(ctx, o.Offers)
-		}
+		o.Offers = u.Offers()
 		r.idle = !u.HasWrites()
 		r.closes = u.EndsAnnouncement()
 		for step := range u.Steps() {
@@ -296,6 +291,15 @@ func (r *undoRun) plan(ctx context.Context, u *undo.Undo) (err error) {
 		_, _ = fmt.Fprintf(cli.TextOnly(r.Err), "the exact command is: %s\n", o.Command)
 	}
 	return nil
+}
+
+// printKinds prints the kinds of writes in the range. They take no lines from the findings.
+func (r *undoRun) printKinds() {
+	lines := r.lines
+	for _, kind := range r.out.Kinds {
+		r.say("%v", kind)
+	}
+	r.lines = lines
 }
 
 // say prints a line of the output for people.
@@ -358,16 +362,6 @@ func (r *undoRun) conclude() error {
 		err = cli.ExitError{Status: exitDifferent}
 	}
 	return err
-}
-
-// commandCounts lists the selected writes by command, the most frequent first.
-func (o *undone) commandCounts() string {
-	names := slices.Sorted(maps.Keys(o.Commands))
-	slices.SortStableFunc(names, func(a, b string) int { return o.Commands[b] - o.Commands[a] })
-	for i, name := range names {
-		names[i] = fmt.Sprint(o.Commands[name], " ", name)
-	}
-	return strings.Join(names, ", ")
 }
 
 // tense has the verbs for a plan or a result.

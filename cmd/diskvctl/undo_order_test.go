@@ -332,7 +332,7 @@ func TestMergeTellsOfJobsThatOvertakeOlderOnes(t *testing.T) {
 	})
 }
 
-func TestMergeTellsOfALaterTrim(t *testing.T) {
+func TestMergesOfTwoTrimsKeepTheOrder(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		s := newScene(t)
@@ -341,7 +341,6 @@ func TestMergeTellsOfALaterTrim(t *testing.T) {
 		s.send("LPUSH q 7")
 		newer := s.mistake("LTRIM q 0 2")
 		s.send("LPUSH q 8")
-		require.Contains(t, s.undo(older, "--merge").stdout, "will return ahead of these")
 		require.Empty(t, s.undone(undo.Report{Merged: 1, Elements: 2}, newer, "--merge").Findings)
 		require.Empty(t, s.undone(undo.Report{Merged: 1, Elements: 2}, older, "--merge").Findings)
 		s.expect("8 7 6 5 4 3 2 1", "LRANGE", "q", "0", "-1")

@@ -54,6 +54,7 @@ var (
 	}{
 		{regexp.MustCompile(`(--addr|--from) \S+ `), ""},
 		{regexp.MustCompile(`default \S+ \((app|ops|new|cli|php)\)`), "$1"},
+		{regexp.MustCompile(`by default (\S+:\d+)`), "by ADDR"},
 		{regexp.MustCompile(`--client \S*/\S+`), "--client HOST/NAME"},
 		{regexp.MustCompile(`--client [\d.]+:\d+`), "--client ADDR"},
 		{regexp.MustCompile(`\d{4}-\d\d-\d\dT\S+Z`), "TIME"},
@@ -208,7 +209,7 @@ func TestUndoStories(t *testing.T) {
 			require.NoError(t, err)
 			bubble.Test(t, func(t *testing.T) {
 				s := &teller{clients: map[string]plainConn{}}
-				if name := filepath.Base(file); slices.Contains([]string{"connections.txt", "consoles.txt", "logouts.txt", "paused-loops.txt", "programs.txt", "shell-loops.txt"}, name) {
+				if name := filepath.Base(file); slices.Contains([]string{"connections.txt", "consoles.txt", "logouts.txt", "programs.txt", "shell-loops.txt"}, name) {
 					s.scene = newTCPScene(t)
 				} else {
 					s.scene = newScene(t)

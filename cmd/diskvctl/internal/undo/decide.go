@@ -104,9 +104,6 @@ func (u *Undo) report(e *entry) {
 	switch e.outcome {
 	case conflicts:
 		u.adviseOnQueue(e)
-		if e.isReplacedQueue() {
-			u.onlyCopied = append(u.onlyCopied, e)
-		}
 		u.leavesLoss = u.leavesLoss || e.solvable || e.isStillAbsent()
 		u.tally.find(e.conflict().on(e, Conflict))
 		return
@@ -118,10 +115,6 @@ func (u *Undo) report(e *entry) {
 		e.listed = e.listed || e.merges
 	}
 	for _, f := range e.notes {
-		if f.offer != nil && !u.plan.shown {
-			u.trimmed = append(u.trimmed, f)
-			continue
-		}
 		u.tally.find(f)
 	}
 	e.notes = nil

@@ -19,7 +19,6 @@ type entry struct {
 	unit         *unit       // nil: the key is independent
 	queue        *jobs.Queue // nil: none
 	life         lifetime    // of a key that has expired
-	cause        shapeID     // of the write that has shortened the deadline, if the first selected write is an expiry
 	unindexed    int64       // the memory that the indexes have freed with its changes
 	drafted      int64       // the memory of the drafts that other runs have left
 	run          uint64      // the random id of this run
@@ -68,8 +67,7 @@ type observations struct {
 	drops    drops     // nil unless a stream has some
 	late     *Write    // the first write of a client that the shown plan lacks
 
-	unchanged  *Write // the first later write that has named it, and has found nothing to change
-	repeatable bool   // a client may have repeated a selected write, and the log would not show that
+	unchanged *Write // the first later write that has named it, and has found nothing to change
 
 	removals  int   // selected writes that have deleted it
 	renewedAt int64 // the time of the first later write that has changed its deadline, in Unix ms; 0: none

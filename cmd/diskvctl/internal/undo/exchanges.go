@@ -7,7 +7,7 @@ import (
 
 // A checkout deletes a cart and adds an order, in one transaction. A write is undone whole, so the return of the cart would remove
 // the order, although a merge only adds. So a search for deletions with Merge skips such an exchange, which then counts as a later
-// write. It may hide a real loss, so it is a risk.
+// write. It may hide a real loss, so the plan lists it.
 
 // isExchange reports whether a transaction or script has deleted a key, and has done more than remove. A cleanup is none, and
 // neither is the deletion of a job of BullMQ, which records that in its events.

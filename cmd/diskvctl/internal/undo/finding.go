@@ -33,11 +33,6 @@ const (
 	LostDeadline Risk = "lost_deadline" // keys or fields that return without one
 	Omitted      Risk = "omitted"       // elements or values that do not return
 	Removed      Risk = "removed"       // keys that lose what clients may need
-	TrimmedLater Risk = "trimmed_later" // elements that writes outside the selection have trimmed
-	Routine      Risk = "routine"       // selected writes that may be work
-	Mixed        Risk = "mixed"         // selected writes that differ in their shapes or connections
-	Expiring     Risk = "expiring"      // keys whose shortened deadlines stay
-	Skipped      Risk = "skipped"       // skipped writes that may be a mistake
 	Released     Risk = "released"      // keys that return although clients may have removed them since
 )
 
@@ -51,8 +46,6 @@ type Finding struct {
 	Reason string
 	Risk   Risk // empty: none
 	Count  int  // of what is at risk; 0: unknown
-
-	offer *Offer // a command that joins Text if it is useful
 }
 
 // risking returns the finding as a risk.
@@ -174,13 +167,6 @@ func (t *tally) takeBackElements(n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.report.Elements -= int64(n)
-}
-
-// findAll counts some findings, and passes them on.
-func (t *tally) findAll(findings []Finding) {
-	for _, f := range findings {
-		t.find(f)
-	}
 }
 
 // find counts a finding, and passes it on.

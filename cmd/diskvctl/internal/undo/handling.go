@@ -10,15 +10,15 @@ import (
 
 // A worker and a cleanup use the same commands: BullMQ finishes a job with LREM and DEL, and job.remove() discards one with them.
 // So the commands do not tell work, but the way of the job does. A worker pops a job, passes it on, or removes it from the jobs in
-// progress. A write that removes a waiting job together with its data is a loss. These are guesses, so the plan tells of them.
-// See guesses.go.
+// progress. A write that removes a waiting job together with its data is a loss. These are guesses, so the plan lists them.
+// See kinds.go.
 
 // manyJobs is the number of removed elements or keys from which on a write is a cleanup, and no work.
 const manyJobs = 100
 
 // handling is what a write has done to jobs.
 type handling struct {
-	judgment  judgment
+	isWork    bool
 	takesFrom map[keyName]bool // the keys from which it has taken jobs as a worker
 	feeds     []feed
 }
@@ -104,10 +104,7 @@ func (f *workFilter) classify(v *visit) (*handling, error) {
 		}
 		if c.Taken || moved || c.Named && (passesOn || f.acknowledges(v, &c)) {
 			h.takesFrom[name] = true
-			h.judgment = max(h.judgment, likelyWork)
-		}
-		if c.Taken || c.Named && jobs.ListsReservations(string(c.Key), c.Before) {
-			h.judgment = certainWork
+			h.isWork = true
 		}
 	}
 	if named >= manyJobs {

@@ -1,12 +1,10 @@
 package undo
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"diskv/cmd/diskvctl/internal/undo/internal/jobs"
-	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
@@ -82,99 +80,6 @@ func (e *entry) hasOnlyCaused(v *visit, c *history.Change) bool {
 		}
 	}
 	return errFormer == nil && errPresent == nil
-}
-
-// shortened has the deadlines that clients have added or shortened in the range of a search for expiries. Their keys or fields may expire after it.
-type shortened struct {
-	deadlines map[deadlineName]shapeID // that still run, or have passed outside the range
-	causes    map[groupKey]shapeID     // the last such write of each key, while the key exists
-	written   map[groupKey]bool        // since, so the key would be a conflict
-	writes    shapeCounts
-}
-
-// deadlineName names the deadline of a key or of a field; see changedDeadlines.
-type deadlineName struct {
-	groupKey
-	field string
-}
-
-// follow records the deadlines that a write has changed, once the plan has taken it or left it out.
-func (s *shortened) follow(v *visit, selection *history.Selection, inRange bool) {
-	if !v.byClient() && !v.taken {
-		return
-	}
-	leftOut := inRange && v.shape != 0 && !v.taken
-	for c := range v.OfKeys(selection) {
-		key := groupKey{v.group, keyName{c.DB, string(c.Key)}}
-		cause, found := s.causes[key]
-		if !found && !leftOut {
-			continue
-		}
-		if found && v.shape != 0 && v.shape != cause {
-			s.written[key] = true
-		}
-		// The undo of the expiry of a key returns its fields with their deadlines.
-		returnsFields := v.Cause == history.Expiry && isSooner(deadlineOf(c.Before), v.Time.UnixMilli()+1)
-		for field, shortened := range changedDeadlines(&c) {
-			name := deadlineName{key, field}
-			switch {
-			case leftOut && shortened:
-				s.deadlines[name] = v.shape
-				s.causes[key] = v.shape
-				delete(s.written, key)
-				v.shortens = true
-			case field != "" && returnsFields:
-			case !c.After.Exists() || v.taken || v.shape != s.deadlines[name]: // a repeated mistake renews nothing
-				delete(s.deadlines, name)
-			}
-		}
-		if !c.After.Exists() {
-			delete(s.causes, key)
-			delete(s.written, key)
-		}
-	}
-	if v.shortens {
-		s.writes.add(v)
-	}
-}
-
-// stillExpiring returns the risk of the shortened deadlines that stay. Each shape has its own command, because some are meant, as that of a lock is.
-func (p *plan) stillExpiring(o *Options) (risks []Finding, offers []Offer) {
-	const mostOffers = 3
-	shapes, ofFields, expiring := shapeCounts{}, map[shapeID]bool{}, map[groupKey]bool{}
-	keys := map[shapeID]map[groupKey]bool{} // those that a command may repair
-	for name, id := range p.shortened.deadlines {
-		if shapes[id] == nil {
-			shapes[id] = p.shortened.writes[id]
-			keys[id] = map[groupKey]bool{}
-		}
-		expiring[name.groupKey] = true
-		if name.field != "" {
-			ofFields[id] = true
-		}
-		if name.field != "" || !p.shortened.written[name.groupKey] {
-			keys[id][name.groupKey] = true
-		}
-	}
-	subject, remedy := "whose deadline was", "a PERSIST or a new EXPIRE"
-	if len(ofFields) > 0 {
-		subject, remedy = "in which the deadline of a field or of the key was", "--fields, an HPERSIST, a PERSIST or a new deadline"
-	}
-	counts := shapes.sorted()
-	slices.Reverse(counts)
-	for _, c := range counts {
-		if len(keys[c.id]) == 0 || len(offers) == mostOffers {
-			continue
-		}
-		purpose := fmt.Sprintf("to take back the deadline of %s like %s", cli.Count(len(keys[c.id]), "key"), history.Quote([]byte(c.families[0])))
-		next := o.including(c)
-		next.Fields = next.Fields || ofFields[c.id] && !o.Overwrite && o.Into == "" // so a busy hash is no conflict
-		offers = append(offers, o.offer(purpose, p.selection, next))
-	}
-	n := len(expiring)
-	const text = "this undo leaves out %s %s added or shortened in the range, and had not passed by its end; they expire all the same, and those that clients have written since need %s"
-	risk := Finding{Text: fmt.Sprintf(text, cli.Count(n, "key"), subject, remedy)}.risking(Expiring, n)
-	return risk.listing(describeShapes("--include", counts)), offers
 }
 
 func deadlineOf(v kv.Value) int64 {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/cmd/internal/cli"
@@ -93,7 +94,6 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 	if hint := l.plan.selection.PatternHint(); hint != "" {
 		l.plan.note(Note, "%s", hint)
 	}
-	l.plan.noteSkipped()
 	if remark := l.plan.undos.remark(); remark != "" {
 		l.plan.note(Note, "%s", remark)
 	}
@@ -314,22 +314,12 @@ func (l *logs) nothingSelected(groups []*history.Group) error {
 	} else if l.plan.selection.SeeksRemovals() {
 		hint += ", and for removed elements, as by ZREM or LREM, leave out --kind"
 	}
-	explanation := l.plan.undos.remark()
-	var offers []Offer
-	if explanation == "" {
-		explanation, offers = l.plan.explainEmpty(l.options)
+	parts := []string{cmp.Or(l.plan.undos.remark(), l.plan.selection.PatternHint(), hint)}
+	for _, kind := range l.plan.inRange.list(kindsInError) {
+		parts = append(parts, kind.String())
 	}
-	text := fmt.Sprintf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), cmp.Or(explanation, l.plan.selection.PatternHint(), hint))
-	return &emptySelectionError{text, offers}
+	return fmt.Errorf("the selection matches no write that changed something in %s; %s", l.visible(groups[0]), strings.Join(parts, "; "))
 }
-
-// emptySelectionError tells that no write is selected. Its text lacks the offers, which are still to try.
-type emptySelectionError struct {
-	text   string
-	offers []Offer
-}
-
-func (e *emptySelectionError) Error() string { return e.text }
 
 // lag describes the slots of a running group that a reader lacks, or returns "".
 func lag(r *history.Reader, running *liveGroup) string {

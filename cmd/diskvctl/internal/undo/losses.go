@@ -2,7 +2,6 @@ package undo
 
 import (
 	"bytes"
-	"iter"
 	"slices"
 
 	"diskv/cmd/internal/history"
@@ -10,39 +9,12 @@ import (
 )
 
 // One accident can destroy data in several ways: a script deletes some keys, lets others expire, and overwrites the rest.
-// A selection by kind has only one of them. So the plan tells by its effect what each write has destroyed, whatever its command.
+// A selection by kind has only one of them, and --include adds the others. It tells them by their effect, whatever their command.
 
-// harm is the worst that a write has done to existing data.
-type harm uint8
-
-const (
-	unexamined harm = iota
-	harmless
-	overwriting // it has replaced a value or an element, or has changed a deadline; applications do that all day
-	removing    // it has removed a key or elements
-)
-
-// harm finds out what the write has destroyed, once for each visit.
-func (v *visit) harm() harm {
-	if v.worst != unexamined {
-		return v.worst
-	}
-	v.worst = harmless
+// destroys reports whether the write has removed or replaced existing data, or has changed a deadline.
+func (v *visit) destroys() bool {
 	for c := range v.sample {
-		if removes(&c) {
-			v.worst = removing
-			break
-		}
-		if v.worst == harmless && overwrites(&c) {
-			v.worst = overwriting
-		}
-	}
-	return v.worst
-}
-
-func (v *visit) createsKey() bool {
-	for c := range v.sample {
-		if !c.Before.Exists() {
+		if removes(&c) || overwrites(&c) {
 			return true
 		}
 	}
@@ -115,56 +87,4 @@ func onlyRedates(c *history.Change) bool {
 	}
 	byName := func(a, b element) int { return bytes.Compare(a[0], b[0]) }
 	return slices.EqualFunc(slices.SortedFunc(d.Before.Elements, byName), slices.SortedFunc(d.After.Elements, byName), sameField)
-}
-
-// hasFieldDeadlines reports whether a value is a hash with a field that expires. One that cannot be read has none.
-func hasFieldDeadlines(v kv.Value) bool {
-	if !v.Exists() || v.Type() != kv.TypeHash {
-		return false
-	}
-	item, err := v.Load()
-	if err != nil {
-		return false
-	}
-	for range item.Collection.ExpiryDates(0) {
-		return true
-	}
-	return false
-}
-
-// changedDeadlines yields each deadline that a change has touched, and whether it has added or shortened that of an existing value.
-// The deadline of the key has the empty name, and that of a field has the result of nameOf.
-func changedDeadlines(c *history.Change) iter.Seq2[string, bool] {
-	return func(yield func(string, bool) bool) {
-		if !c.Before.Exists() {
-			return
-		}
-		before, after := c.Before.Deadline(), deadlineOf(c.After)
-		if before != after && !yield("", isSooner(after, before) && !replacesValue(c)) {
-			return
-		}
-		if c.Before.Type() != kv.TypeHash || !hasFieldDeadlines(c.Before) && !hasFieldDeadlines(c.After) {
-			return
-		}
-		d, err := history.Compare(*c)
-		if err != nil { // the undo of this key would fail too, and tell why
-			return
-		}
-		present := map[string]element{}
-		for field := range d.After.Elements {
-			if c.After.Type() == kv.TypeHash && fieldDate(field) != 0 {
-				present[string(field[0])] = field
-			}
-		}
-		for field := range d.Before.Elements {
-			next := present[string(field[0])]
-			if fieldDate(next) == fieldDate(field) {
-				continue
-			}
-			shortened := isSooner(fieldDate(next), fieldDate(field)) && bytes.Equal(next[1], field[1]) && !c.Discarded
-			if !yield(nameOf(kv.TypeHash, field), shortened) {
-				return
-			}
-		}
-	}
 }

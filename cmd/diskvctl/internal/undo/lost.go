@@ -181,10 +181,9 @@ func contentOf(e element) (sum uint64) {
 // lost follows the elements of one collection. The groups may come in any order.
 type lost struct {
 	losses      []loss
-	written     map[string][]naming // by name
-	hasMerged   bool                // an earlier merge has returned elements with names
-	left, right int                 // later pushes
-	trims       []laterTrim
+	written     map[string][]naming   // by name
+	hasMerged   bool                  // an earlier merge has returned elements with names
+	left, right int                   // later pushes
 	positions   map[string][]position // by consumer group
 	contested   []moment              // the writes of clients to names that a merge has then returned, since collect
 	merged      kv.Value              // a stream before its first merge since collect

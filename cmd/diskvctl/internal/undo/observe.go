@@ -53,7 +53,6 @@ func (p *plan) observe(v *visit, e *entry, c *history.Change, selected bool) err
 			return err
 		}
 		s.gained = edit.gained || edit.dropped
-		e.repeatable = e.repeatable || s.gained && v.mayRepeatUnseen(c)
 		p.observeSelected(v, at, e, c, edit)
 	}
 	if isFirst && !s.foreign {
@@ -76,6 +75,8 @@ func (v *visit) replacesMembers(c *history.Change) bool {
 	return !slices.ContainsFunc(v.commands(), isTrim) && !slices.ContainsFunc(v.commands(), isScript)
 }
 
+func isTrim(args [][]byte) bool { return hasName(args, "LTRIM") || hasName(args, "ZREMRANGE") }
+
 // observeElements records what a change has done to the elements of a collection.
 func (p *plan) observeElements(v *visit, at *event, e *entry, c *history.Change, selected bool) error {
 	if selected || p.overwriting {
@@ -95,11 +96,6 @@ func (p *plan) observeElements(v *visit, at *event, e *entry, c *history.Change,
 	}
 	if e.lost == nil {
 		return nil
-	}
-	if !selected {
-		if err := e.lost.observeTrim(v, at.moment, c, &p.work); err != nil {
-			return err
-		}
 	}
 	series := at.moment
 	if n := len(e.trail); n > 0 && e.trail[n-1].end == at.Position {

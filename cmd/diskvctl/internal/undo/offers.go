@@ -2,7 +2,6 @@ package undo
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,17 +12,13 @@ import (
 	"diskv/cmd/internal/history"
 )
 
-// An operator runs what a plan prints. So a plan offers a further command only if it has found a key that this would write.
-// Each command passes Useful, which reads the log again and plans it, unless this plan has a proof already.
-// For a flag that solves conflicts, the proof is a second decision, with that flag. The same trial corrects the advice in each conflict.
+// An operator runs what a plan prints. So a further command keeps the selection, and only adds the flags that solve conflicts.
+// A second decision with those flags proves that it writes something. The same trial keeps the text of each conflict true.
 
 // Offer is the command of a further plan, for keys that this one leaves alone.
 type Offer struct {
 	Purpose string `json:"purpose"`
 	Command string `json:"command"`
-
-	options Options // of the command
-	proven  bool    // this plan shows that the command writes something
 }
 
 // remedy has the flags that may solve a conflict.
@@ -35,7 +30,7 @@ type trial struct {
 	writes    map[*entry]bool   // the conflicts that it writes, and whether that solves them
 	gain      int               // those keys, and the elements that it merges into them
 	obstacles map[*entry]remark // of the conflicts that it judges anew, and leaves
-	skipsWork bool              // its merge may skip selected pops, so only a further reading shows what it writes
+	skipsWork bool              // its merge may skip selected pops, so this plan cannot show what it writes
 }
 
 // try decides as an undo with a remedy would, and leaves the entries as they were. base is the graph of this plan.
@@ -77,7 +72,7 @@ func (u *Undo) try(r remedy, entries []*entry, base *graph) (t trial, _ error) {
 				t.obstacles[e] = e.why
 			} else if returns && (judged || base.leaves(e)) {
 				t.add(e)
-				t.skipsWork = t.skipsWork || r.merge && !u.Merge && len(e.popped) > 0
+				t.skipsWork = t.skipsWork || r.merge && !u.Merge && !namesWrites(u.Selection) && len(e.popped) > 0
 			}
 		}
 		if !r.partial && len(written) > 0 && !u.writer.fitsTransaction(written) {
@@ -172,11 +167,18 @@ func (t *trial) has(e *entry) bool {
 	return found
 }
 
-func (r remedy) options() Options {
-	return Options{Merge: r.merge, Fields: r.fields, Partial: r.partial}
+func (r remedy) flags() (flags []string) {
+	if r.merge {
+		flags = append(flags, "--merge")
+	}
+	if r.fields {
+		flags = append(flags, "--fields")
+	}
+	if r.partial {
+		flags = append(flags, "--partial")
+	}
+	return flags
 }
-
-func (r remedy) flags() []string { return new(r.options()).decidingFlags() }
 
 // offerRemedy adds the command of a trial, if that writes a conflict.
 func (u *Undo) offerRemedy(t trial) {
@@ -184,70 +186,24 @@ func (u *Undo) offerRemedy(t trial) {
 	if t.partial && !u.Partial || slices.Contains(slices.Collect(maps.Values(t.writes)), false) {
 		purpose = "to undo " + cli.Count(len(t.writes), "conflict") + " at least in part"
 	}
-	if len(t.writes) > 0 {
-		offer := u.offer(purpose, u.Exact(), t.options())
-		offer.proven = !t.skipsWork
-		u.offers = append(u.offers, offer)
+	if len(t.writes) == 0 || t.skipsWork {
+		return
 	}
+	flags := t.flags()
+	if t.merge && u.End != "" {
+		flags = append(flags, "--end", u.End)
+	}
+	u.offers = append(u.offers, u.offer(purpose, u.Exact(), flags...))
 }
 
-// offer returns the command of a further plan. Of next, it takes the deciding flags, and the shapes to add to those of this plan.
-func (o *Options) offer(purpose string, s *history.Selection, next Options) Offer {
-	words := slices.Concat(o.Command, s.Args(), next.decidingFlags())
-	if len(next.Skip) > 0 {
-		words = append(words, "--skip", strings.Join(next.Skip, ","))
-	}
-	if len(next.Include) > 0 {
-		words = append(words, "--include", strings.Join(next.Include, ","))
-	}
-	if next.Merge && o.End != "" {
-		next.End = o.End
-		words = append(words, "--end", o.End)
-	}
-	next.Selection = s
-	next.Skip = slices.Concat(o.Skip, next.Skip)
-	next.Include = slices.Concat(o.Include, next.Include)
-	next.Timeout = o.Timeout
-	next.OpenMember = o.OpenMember
-	next.isTrial = true
-	return Offer{Purpose: purpose, Command: strings.Join(words, " "), options: next}
+// offer returns the command of a further plan.
+func (o *Options) offer(purpose string, s *history.Selection, flags ...string) Offer {
+	return Offer{Purpose: purpose, Command: strings.Join(slices.Concat(o.Command, s.Args(), flags), " ")}
 }
 
-// including returns the deciding flags of this plan, with further shapes to include.
-func (o *Options) including(counts ...*shapeCount) Options {
-	return Options{Merge: o.Merge, Fields: o.Fields, Overwrite: o.Overwrite, Partial: o.Partial, Into: o.Into, Include: idsOf(counts)}
-}
-
-// Useful returns the offers whose commands would write something now, and would not be refused.
-func (u *Undo) Useful(ctx context.Context, offers []Offer) (useful []Offer) {
-	if u.isTrial {
-		return nil
-	}
-	for _, offer := range offers {
-		if offer.proven || u.wouldWrite(ctx, offer.options) {
-			useful = append(useful, offer)
-		}
-	}
-	return useful
-}
-
-// wouldWrite reports whether the plan of another undo succeeds, and has a write.
-func (u *Undo) wouldWrite(ctx context.Context, o Options) bool {
-	other, err := Select(ctx, u.target.client, u.logs.source, o)
-	if err == nil {
-		_, err = other.Plan(ctx)
-	}
-	return err == nil && other.HasWrites()
-}
-
-// Offers returns the further commands, for Useful to choose from. Call it after Plan. If Apply follows, it is too late to leave writes out.
-func (u *Undo) Offers(applies bool) (all []Offer) {
-	if !applies {
-		all = u.offerWithoutRoutine()
-	}
-	all = append(all, u.plan.offerSkipped(&u.Options)...)
-	all = append(all, u.offers...)
-	all = append(all, u.offerCopies()...)
+// Offers returns the further commands: those that solve conflicts, and those that copy the queues which stay away. Call it after Plan.
+func (u *Undo) Offers() []Offer {
+	all := slices.Clone(u.offers)
 	if u.Merge && u.Force {
 		return all
 	}
@@ -262,29 +218,9 @@ func (u *Undo) Offers(applies bool) (all []Offer) {
 		if u.queues.severalDBs {
 			s.DBs = []int{db}
 		}
-		all = append(all, u.offer(fmt.Sprint("for the copy of ", cli.Count(len(prefixes[db]), "queue")), s, Options{Into: "old:"}))
+		all = append(all, u.offer(fmt.Sprint("for the copy of ", cli.Count(len(prefixes[db]), "queue")), s, "--into", "old:"))
 	}
 	return all
-}
-
-// isReplacedQueue reports whether a conflict has lost jobs that no merge returns, because a write such as RENAME has put others in their place.
-func (e *entry) isReplacedQueue() bool {
-	return holdsJobs(e.before) && e.shrank && e.gained && e.unit != nil && e.queue == nil && e.why.format == adviceInto
-}
-
-// offerCopies returns the command that copies the replaced queues, if there are any.
-func (u *Undo) offerCopies() []Offer {
-	if len(u.onlyCopied) == 0 {
-		return nil
-	}
-	s := u.Exact()
-	if len(u.onlyCopied) <= namedWrites {
-		s.Keys, s.Prefixes = nil, nil
-		for _, e := range u.onlyCopied {
-			s.Keys = append(s.Keys, e.key)
-		}
-	}
-	return []Offer{u.offer("for the copy of "+cli.Count(len(u.onlyCopied), "queue"), s, Options{Into: "old:"})}
 }
 
 // HasWrites reports whether Apply would write a key, an index or a function library. Call it after Plan.

@@ -52,13 +52,11 @@ type plan struct {
 	undos       undoFilter
 	work        workFilter
 	lifetimes   lifetimes
-	shortened   shortened
-	removals    removals
+	inRange     rangeCounts
 	coverage    coverage
 	sweeps      []sweep
 	derivations derivations
 	returns     returns
-	newJobs     newJobs
 	prefix      string         // that Into has added to the keys
 	joints      []*jointWrite  // only for an overwrite
 	restores    map[place]bool // the writes of undos that follow the shown plan
@@ -77,11 +75,9 @@ func newPlan(o *Options) *plan {
 		selection: &s, merging: o.Merge, overwriting: o.Overwrite, partial: o.Partial, preview: o.Preview, run: rand.Uint64(),
 		writes: selected{selection: &s, tenure: ^uint64(0)}, drafts: seenDrafts{}, restores: map[place]bool{},
 		work: newWorkFilter(o), lifetimes: newLifetimes(&s), replacing: o.Fields, copying: o.Into != "",
-		coverage:  coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
-		removals:  removals{authors: map[sender]*author{}, workers: map[sender]bool{}, released: map[string]bool{}, undone: map[place]bool{}, selected: map[shapeID]bool{}, amidWork: map[shapeID]bool{}, habits: newRoutines()},
-		shortened: shortened{deadlines: map[deadlineName]shapeID{}, written: map[groupKey]bool{}, causes: map[groupKey]shapeID{}, writes: shapeCounts{}},
-		newJobs:   newJobs{byElement: map[uint64][]*addition{}},
-		returns:   returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
+		coverage: coverage{removed: map[shard.GroupID]int64{}, spared: map[shard.GroupID][]history.Position{}},
+		inRange:  newRangeCounts(&s),
+		returns:  returns{keys: map[keyName]*returnedKey{}, counters: map[keyName]*returnedKey{}},
 	}
 }
 
@@ -92,12 +88,10 @@ type visit struct {
 	selected    bool
 	skipped     bool             // as work
 	included    bool             // only its shape selects it
-	shortens    bool             // a search for expiries has counted it in [shortened]
 	taken       bool             // the undo takes it back
 	mark        undomark.Mark    // for the present key
 	gains       bool             // a selected change does more than remove
 	earliest    history.Position // see earliestListed
-	worst       harm             // see harm
 	description *Write
 	handling    *handling // nil until a rule needs it
 	shape       shapeID   // 0 for the write of an undo
@@ -170,18 +164,8 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if selecting && v.selected {
 		defer p.lifetimes.follow(v, p.selection, p.work.skip) // an expiry needs what precedes it
 	}
-	ordinary := selecting && mark.Kind == "" && v.byClient() && w.Cause != history.IndexDrop
-	if ordinary {
-		defer p.observeRemovals(v)
-	} else if selecting {
-		p.removals.observeUndo(group, mark)
-	}
-	if selecting && p.lifetimes != nil { // it runs before observeRemovals
-		defer p.shortened.follow(v, p.selection, v.selected && !v.hasShape(p.work.skip))
-	}
-	mayBeRoutine := ordinary && len(p.selection.Slots) == 0
-	if mayBeRoutine {
-		p.work.routines.observe(v)
+	if selecting {
+		defer p.inRange.add(v)
 	}
 	if !v.selected && p.writes.count == 0 {
 		return
@@ -211,11 +195,7 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	matters := p.definitions.visit(v, p, selecting)
 	var changed, kept []*entry
 	ofKind := v.selected && hasWrite && p.selection.HasKind(w)
-	v.included = v.selected && !ofKind && mayInclude
-	if v.included {
-		harm := v.harm()
-		v.included = harm != harmless
-	}
+	v.included = v.selected && !ofKind && mayInclude && v.destroys()
 	selected, touches := ofKind || v.included, false
 	for c := range w.OfKeys(p.selection) {
 		if history.IsUndoHelper(c.Key) {
@@ -240,9 +220,6 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 		e.divides = e.divides && v.mark.Kind == ""
 	}
 	p.noteTransient(v, mark)
-	if mark.Kind == "" && v.byClient() && !p.shown && !p.copying {
-		p.err = cmp.Or(p.err, p.newJobs.observe(v, selected))
-	}
 	if !selected {
 		p.derivations.noteTakings(v, mark)
 	}
@@ -271,19 +248,17 @@ func (p *plan) visit(group shard.GroupID, w *history.Write) {
 	if !v.gains && len(changed) > 1 && isSweep(w) {
 		p.sweeps = append(p.sweeps, changed)
 	}
-	v.taken = len(changed)+len(kept) > 0
-	if matters || len(changed) > 0 {
+	v.taken = matters || len(changed) > 0
+	if v.taken {
 		p.writes.add(v.described(), w.Session)
 	}
-	if mayBeRoutine && len(changed) > 0 {
-		count := p.work.selected.add(v)
-		a := p.authorOf(v)
-		count.doubtful = count.doubtful || a.works || count.shared // PHP connects for each request
-		if !count.removes {
-			harm := v.harm()
-			count.removes = harm == removing
-		}
-	}
+}
+
+// anyConnection returns the selection without Deleters.
+func (p *plan) anyConnection() *history.Selection {
+	s := *p.selection
+	s.Deleters = false
+	return &s
 }
 
 // markCut records the selected keys of a write that has others too.
@@ -370,9 +345,6 @@ func (p *plan) add(v *visit, c *history.Change) {
 	e.before = c.Before
 	e.revived = !v.byClient()
 	e.life = p.lifetimes.of(v, c)
-	if v.Cause == history.Expiry {
-		e.cause = p.shortened.causes[groupKey{v.group, keyName{c.DB, e.key}}]
-	}
 	p.writes.tenure = min(p.writes.tenure, at.tenure)
 }
 
@@ -458,7 +430,6 @@ func (p *plan) forgetObservations() {
 	}
 	p.joints = nil
 	clear(p.derivations.taken)
-	clear(p.newJobs.byElement)
 }
 
 // sorted returns the entries in the order of their writes. Keys that free memory come first, so that a full group has

@@ -10,16 +10,8 @@ import (
 
 // noteRisks tells what the return of the pending keys may damage.
 func (u *Undo) noteRisks() error {
-	for _, e := range u.pending { // the undo of an expiry takes back the write that has set the deadline
-		if id := e.cause; u.plan.shortened.writes[id] != nil {
-			u.plan.work.selected[id] = u.plan.shortened.writes[id]
-		}
-	}
-	u.noteRoutine()
-	u.noteMixed()
 	u.noteReturned()
 	u.noteReleases()
-	u.noteRepetitions()
 	for _, e := range u.pending {
 		u.noteUndoneAdditions(e)
 		u.noteEarlierValues(e)
@@ -30,7 +22,21 @@ func (u *Undo) noteRisks() error {
 			}
 		}
 	}
-	return u.noteDoubles()
+	return nil
+}
+
+// noteReleases warns of what no log shows, if any key gets a value.
+func (u *Undo) noteReleases() {
+	const text = "jobs, locks and sessions may return although clients have since finished, released or ended them"
+	keys := 0
+	for _, e := range u.pending {
+		if !e.deletes() {
+			keys++
+		}
+	}
+	if keys > 0 {
+		u.tally.find(Finding{Text: text}.risking(Released, keys))
+	}
 }
 
 // noteEarlierValues tells of a key whose last removal hides earlier ones.

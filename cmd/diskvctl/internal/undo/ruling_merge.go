@@ -182,7 +182,6 @@ func (u *Undo) noteMerge(e *entry) error {
 	if err != nil {
 		return err
 	}
-	u.noteLaterTrims(e, &st)
 	if e.lostType == kv.TypeStream {
 		return e.noteGroups(&st)
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/sha1"
 	"fmt"
 	"hash/crc32"
-	"hash/maphash"
 	"slices"
 	"strconv"
 
@@ -14,21 +13,14 @@ import (
 )
 
 // The log cannot always tell an accident from work. A worker that reads a batch and deletes it sends the same DEL as an operator who
-// slips, and a cleanup can look like an acknowledgement. Each rule for one library fails for the next one. So the plan says what it
-// has guessed, and lets the operator correct that by the shape of the writes: their program, their commands and their family of keys.
-//
-// A shape is routine if it also occurs outside the selection, changes a key a second time, or recurs after others have created keys
-// of its family. A wrong loop over keys does none of that. One over the elements of a key looks like a series of acknowledgements.
-//
-// Invariants:
-//  1. The id of a shape depends only on the write, so it means the same in each run.
-//  2. Routine decides nothing. It only makes a risk. See guesses.go.
+// slips. So the operator corrects a selection by the shape of the writes: their program, their commands and their family of keys.
+// The id of a shape depends only on the write, so it means the same in each run.
 
 // shapeID is the checksum by which --skip and --include name a shape.
 type shapeID uint32
 
 // deleterBit tells the connections that have only deleted, as a shell loop does, from the rest of their program. So --skip can
-// separate them. It means nothing for routine, because a worker may begin with a deletion too.
+// separate them.
 const deleterBit shapeID = 1
 
 func (id shapeID) String() string { return fmt.Sprintf("%08x", uint32(id)) }
@@ -85,70 +77,8 @@ func scriptName(args [][]byte) []byte {
 	return fmt.Appendf(nil, "%x", sha1.Sum(args[1]))
 }
 
-// sampledKeys bounds the keys that are examined of one write, and those that are remembered of one shape.
+// sampledKeys bounds the keys that are examined of one write, and the writes whose keys are examined of one kind.
 const sampledKeys = 64
-
-// routines finds the shapes that are routine, during the first reading.
-type routines struct {
-	routine map[shapeID]bool
-	courses map[shapeID]*course // of the shapes within the selection
-	created map[uint64]creation // the last one, by the hash of a family
-	writes  int                 // so far
-}
-
-// course is what the writes of a shape have done so far.
-type course struct {
-	last int      // the number of the last one
-	keys []uint64 // hashes of the first keys that they have changed
-}
-
-// creation is a write that has created a key.
-type creation struct {
-	write int // its number
-	shape shapeID
-}
-
-func newRoutines() routines {
-	return routines{routine: map[shapeID]bool{}, courses: map[shapeID]*course{}, created: map[uint64]creation{}}
-}
-
-func (r *routines) has(id shapeID) bool { return r.routine[id&^deleterBit] }
-
-// observe records a write of a client.
-func (r *routines) observe(v *visit) {
-	if !v.selected {
-		r.routine[v.shape&^deleterBit] = true
-		return
-	}
-	r.follow(v)
-}
-
-// follow records whether a write repeats the earlier ones of its shape.
-func (r *routines) follow(v *visit) {
-	id := v.shape &^ deleterBit
-	r.writes++
-	so := r.courses[id]
-	if so == nil {
-		so = &course{last: r.writes}
-		r.courses[id] = so
-	}
-	var scratch [family.NameBytes]byte
-	for c := range v.sample {
-		key := maphash.Bytes(contentSeed, c.Key) + uint64(c.DB)
-		kin := maphash.Bytes(contentSeed, family.Append(scratch[:0], c.Key, family.ByNumbers))
-		refill := r.created[kin]
-		if slices.Contains(so.keys, key) || refill.write > so.last && refill.shape != id {
-			r.routine[id] = true
-		}
-		if len(so.keys) < sampledKeys {
-			so.keys = append(so.keys, key)
-		}
-		if !c.Before.Exists() {
-			r.created[kin] = creation{r.writes, id}
-		}
-	}
-	so.last = r.writes
-}
 
 // sample yields the first changes of the write.
 func (v *visit) sample(yield func(history.Change) bool) {

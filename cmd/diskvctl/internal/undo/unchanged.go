@@ -1,19 +1,12 @@
 package undo
 
 import (
-	"bytes"
-	"fmt"
-	"slices"
-	"strings"
-
-	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/state/idlewrite"
 	"diskv/shard"
 )
 
-// An accident may have done just what a client asks for later, such as an SADD of the same member. That write changes nothing, so it is
-// no conflict, and the undo reverts it. The plan names such a write if the log has it, and otherwise counts the keys that may have one.
+// An accident may have done just what a client asks for later, such as a PERSIST of the same key. That write changes nothing, so it is
+// no conflict, and the undo reverts it. The plan names such a write if the log has it.
 
 // observeUnchanged records a write that has left keys as they were.
 func (p *plan) observeUnchanged(group shard.GroupID, w *history.Write) {
@@ -29,39 +22,12 @@ func (p *plan) observeUnchanged(group shard.GroupID, w *history.Write) {
 	}
 }
 
-// mayRepeatUnseen reports whether a member may answer the repetition of a change without the log.
-func (v *visit) mayRepeatUnseen(c *history.Change) bool {
-	if c.Taken || !c.After.Exists() || c.Before.Exists() && isSooner(c.After.Deadline(), c.Before.Deadline()) {
-		return false
-	}
-	return slices.ContainsFunc(v.commands(), func(args [][]byte) bool {
-		if isScript(args) {
-			return true
-		}
-		return len(args) > 1 && bytes.Equal(args[1], c.Key) && idlewrite.KindOf(strings.ToLower(string(args[0])), args) != 0
-	})
-}
-
-// reverts reports whether the undo takes more from a key than a removal. For those, see noteReleases.
+// reverts reports whether the undo takes more from a key than a removal.
 func (e *entry) reverts() bool { return !e.copies && (!e.merges || e.replaces > 0) }
 
 // noteUnchanged tells of a key whose undo may revert a later write of the log.
 func (u *Undo) noteUnchanged(e *entry) {
 	if e.unchanged != nil && e.reverts() {
 		u.tally.find(e.risk(Removed, 1, "a later write has found nothing to change, and the undo may revert what it has asked for: %v", e.unchanged))
-	}
-}
-
-// noteRepetitions tells of the other keys whose undo may revert a later write.
-func (u *Undo) noteRepetitions() {
-	const text = "a write that changes nothing may leave no trace, so if a client has since asked for what a selected write did, the undo reverts that too: check %s"
-	keys := 0
-	for _, e := range u.pending {
-		if e.repeatable && e.unchanged == nil && e.reverts() && e.queue == nil { // job queues have notes of their own
-			keys++
-		}
-	}
-	if keys > 0 {
-		u.tally.find(Finding{Text: fmt.Sprintf(text, cli.Count(keys, "key"))}.risking(Removed, keys))
 	}
 }

@@ -25,13 +25,12 @@
 //  12. Without Partial, a queue gets no elements while the data that one script has removed with them stays away. See sweeps.go.
 //  13. A key keeps a value that is derived from the lost value of a key that stays. See derived.go, orphans.go and moves.go.
 //  14. A search for losses selects no work of a worker. See work.go.
-//  15. The plan counts each write that it skips, and each selected one that is routine. See shapes.go, guesses.go and removals.go.
-//  16. The plan counts each returning job that a client has added again. See doubles.go.
+//  15. The plan counts each write in its range, and says whether it is selected. See kinds.go.
+//  16. No printed command selects a write that the plan has not selected, except for the copy of a whole queue. See offers.go.
 package undo
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"iter"
 	"math"
@@ -66,8 +65,6 @@ type Options struct {
 	// Found gets each finding, and Progress the number of keys that are dealt with. One goroutine at a time calls them.
 	Found    func(Finding)
 	Progress func(done, total int64)
-
-	isTrial bool // the plan only tries an offer, so it tries none of its own
 }
 
 // Undo is one undo. Its methods are for one goroutine, in the order Select, Plan, Apply.
@@ -88,9 +85,7 @@ type Undo struct {
 	review    review
 	queues    jobQueues
 
-	offers     []Offer
-	onlyCopied []*entry  // the queues whose lost jobs only Into returns
-	trimmed    []Finding // those whose commands are still to try
+	offers []Offer
 
 	leavesLoss bool // a conflict is absent, or a further undo would solve it
 }
@@ -106,11 +101,6 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	}
 	u.writer = newWriter(u.target, u.limits, u.tally, &o, u.plan.drafts)
 	u.view, err = u.logs.selectWrites(ctx)
-	if empty, ok := errors.AsType[*emptySelectionError](err); ok {
-		for _, offer := range u.Useful(ctx, empty.offers) {
-			err = fmt.Errorf("%w; %s, run: %s", err, offer.Purpose, offer.Command)
-		}
-	}
 	if err == nil {
 		u.queues, err = u.plan.findQueues()
 		u.plan.boundLifetimes()
@@ -139,8 +129,11 @@ func (u *Undo) Exact() *history.Selection {
 	return u.plan.writes.exact(u.plan.lifetimes != nil || len(u.plan.work.fed) > 0) // these have learned from earlier writes
 }
 
+// Kinds returns the kinds of the writes in the range, at most some for each choice.
+func (u *Undo) Kinds(most int) []WriteKind { return u.plan.inRange.list(most) }
+
 // Skipped returns the number of the writes of workers that the selection leaves out.
-func (u *Undo) Skipped() int { return writesOf(u.plan.work.skipped.sorted()) }
+func (u *Undo) Skipped() int { return u.plan.inRange.skipped.writes }
 
 // Plan passes on the findings, and returns what Apply would do now. It fails if the data does not fit.
 func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
@@ -155,7 +148,6 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 	if err != nil {
 		return planned, err
 	}
-	u.reportTrimmed(ctx)
 	u.plan.definitions.decide(u.view.survey, u.Overwrite, u.tally)
 	u.plan.shown = true
 	planned = u.tally.report
@@ -184,12 +176,6 @@ func (u *Undo) Plan(ctx context.Context) (planned Report, err error) {
 
 // noteSelection tells what the selection leaves out.
 func (u *Undo) noteSelection() error {
-	u.plan.work.selected.joinTwins()
-	u.offers = u.noteLeftOut()
-	if risks, offers := u.plan.stillExpiring(&u.Options); len(risks) > 0 {
-		u.tally.findAll(risks)
-		u.offers = append(u.offers, offers...)
-	}
 	u.plan.noteKept()
 	if u.Partial || u.Into != "" {
 		u.plan.noteCut()

@@ -20,10 +20,6 @@ type workFilter struct {
 	skipsExchanges bool
 	skip, include  []string                  // the shapes on which the operator has decided
 	fed            map[feed]history.Position // the first work of each
-
-	routines routines
-	selected shapeCounts
-	skipped  shapeCounts
 }
 
 type groupKey struct {
@@ -46,52 +42,36 @@ func newWorkFilter(o *Options) workFilter {
 		skip:           o.Skip,
 		include:        o.Include,
 		fed:            map[feed]history.Position{},
-		routines:       newRoutines(),
-		selected:       shapeCounts{},
-		skipped:        shapeCounts{},
 	}
 }
 
 // namesWrites reports whether a selection asks for certain writes or their author, and so is no search.
 func namesWrites(s *history.Selection) bool { return len(s.Slots)+len(s.Clients)+len(s.By) > 0 }
 
-// judgment is what a search takes a write for.
-type judgment uint8
-
-const (
-	noWork      judgment = iota
-	likelyWork           // a cleanup can look the same
-	certainWork          // a pop, the acknowledgement of a known library, the release of a lock, or what the operator skips
-)
-
-// judge returns the judgment on a write.
-func (p *plan) judge(v *visit) (judgment, error) {
+// isWork reports whether the selection skips a write.
+func (p *plan) isWork(v *visit) (bool, error) {
 	f := &p.work
 	if v.hasShape(f.skip) {
-		return certainWork, nil
+		return true, nil
 	}
 	if !f.skips || v.hasShape(f.include) {
-		return noWork, nil
+		return false, nil
 	}
 	h, err := f.handlingOf(v)
 	if err != nil {
-		return noWork, err
+		return false, err
 	}
-	if h.judgment != noWork {
-		return h.judgment, nil
+	if h.isWork {
+		return true, nil
 	}
 	releases, err := releasesLock(v)
 	if releases && !p.hasAcquisition(v) {
-		return certainWork, nil
+		return true, nil
 	}
 	if err != nil || !f.skipsExchanges {
-		return noWork, err
+		return false, err
 	}
-	exchanges, err := isExchange(v, p.selection)
-	if exchanges {
-		return likelyWork, nil
-	}
-	return noWork, err
+	return isExchange(v, p.selection)
 }
 
 // skipWork takes a selected write out of the selection if it is work. Only the first reading counts it.
@@ -100,21 +80,19 @@ func (p *plan) skipWork(v *visit, selecting bool) error {
 	if !v.selected || !v.byClient() {
 		return nil
 	}
-	judgment, err := p.judge(v)
-	if judgment == noWork {
+	isWork, err := p.isWork(v)
+	if !isWork {
 		return err
 	}
 	v.selected = false
 	if !selecting {
 		return nil
 	}
-	if v.handling != nil && v.handling.judgment != noWork {
+	if v.handling != nil && v.handling.isWork {
 		f.learn(v.handling, v.Position)
 	}
 	for range v.Selected(p.selection) {
 		v.skipped = true
-		count := f.skipped.add(v)
-		count.doubtful = count.doubtful || judgment == likelyWork
 		break
 	}
 	return nil
@@ -162,6 +140,11 @@ func (u *Undo) notePopped(e *entry) error {
 		u.tally.find(e.risk(RunAgain, len(again), "workers have taken %s that it gets back, so those jobs will run again", cli.Count(len(again), "element")))
 	}
 	return err
+}
+
+func hasHash(sorted []uint64, hash uint64) bool {
+	_, found := slices.BinarySearch(sorted, hash)
+	return found
 }
 
 // noteReserved tells of the jobs in progress that return. An acknowledgement of an absent job leaves no trace, so they may be finished.
