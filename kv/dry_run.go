@@ -138,6 +138,9 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 	if t.purpose != forReply || changed || a.transaction != nil && slices.ContainsFunc(a.transaction.commands, byLog) {
 		c.NeedLog()
 	}
+	if !cmd.LowDisk && !c.MustRetry && s.missesDeletion() {
+		c.NeedLog()
+	}
 	if !c.Budget.Overdrawn() && !c.MustRetry && t.refusals.needsLogForTime(c.Out[start:]) {
 		c.NeedLog()
 	}

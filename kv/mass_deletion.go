@@ -22,6 +22,9 @@ type massDeletions struct {
 	slot        uint64 // of the last mass deletion
 	at          int64  // its log time, ns
 	shrinkingAt int64  // see [Store.Shrinking]
+
+	watched bool // a member calls [Store.LogMissedDeletions]
+	held    bool // it keeps the files of a mass deletion, or has yet to hear of the last one
 }
 
 // record counts a committed change of a space, of whose bytes the sessions take some. logTime is in ns.
@@ -32,7 +35,7 @@ func (d *massDeletions) record(c *keyspace.Change, space *keyspace.Space, sessio
 	}
 	switch peak := (keyspace.Loss{Keys: int64(space.Keys) + d.belowPeak.Keys, Bytes: space.Bytes - sessionBytes + d.belowPeak.Bytes}); {
 	case c.Vacated != nil || isMass(d.belowPeak, peak):
-		*d = massDeletions{slot: space.Slot, at: logTime}
+		*d = massDeletions{slot: space.Slot, at: logTime, watched: d.watched, held: d.watched}
 	case isMass(keyspace.Loss{Keys: beginningShare * d.belowPeak.Keys, Bytes: beginningShare * d.belowPeak.Bytes}, peak):
 		d.shrinkingAt = logTime
 	}
@@ -53,3 +56,16 @@ func (s *Store) MassDeletion() (slot uint64, logTime int64) {
 // Shrinking returns the log time, in ns, of the last deletion that may be the beginning of a
 // mass deletion, or 0.
 func (s *Store) Shrinking() (logTime int64) { return s.stats.deletions.shrinkingAt }
+
+// LogMissedDeletions tells the store whether its member holds the files of a mass deletion. While it does, and from a further
+// mass deletion until the next call, a trial declines each write in which DEL or UNLINK finds no key. After a flush, a logout
+// finds no session. If a trial answered it, no undo could know of it, and the session would return.
+func (s *Store) LogMissedDeletions(held bool) {
+	s.stats.deletions.watched = true
+	s.stats.deletions.held = held
+}
+
+// missesDeletion reports whether the present command has a deletion without effect that an undo has to see.
+func (s *Store) missesDeletion() bool {
+	return s.space.Journal.Acts&keyspace.Missed != 0 && s.stats.deletions.held
+}

@@ -228,6 +228,7 @@ func (s *Store) Trace(report func(*Effect)) {
 
 // TraceUnchanged makes a store that has a [Store.Trace] also report the existing keys that a logged write was to change, and has left
 // as they were, as PERSIST does without a deadline. Both values of each change are the same. Pops and blocking commands do not count.
+// The absent keys that DEL or UNLINK has not found follow, in any order.
 func (s *Store) TraceUnchanged(report func(*Effect)) { s.tracer.reportUnchanged = report }
 
 // oldEntries is a watcher that keeps commands from reusing the memory of replaced values.
@@ -293,6 +294,7 @@ func (t *tracer) attribute(copied Command, a *admission) {
 		t.emit(e)
 		if t.reportUnchanged != nil {
 			asked := t.unchanged(e.net, keyspace.Asked, keyspace.Added)
+			asked = append(asked, t.missed(e.net)...)
 			t.emitTo(t.reportUnchanged, Effect{Cause: ByClient, Command: cmd, net: e.net, part: onlyUnchanged, added: asked})
 		}
 	}
@@ -315,6 +317,27 @@ func (t *tracer) unchanged(net *keyspace.Net, with, without keyspace.Act) (added
 	}
 	anysort.Func(added, func(a, b keyspace.NetChange) int { return cmp.Or(cmp.Compare(a.DB, b.DB), bytes.Compare(a.Key, b.Key)) })
 	return added
+}
+
+// missed returns the keys that DEL or UNLINK has not found in the present command, unless that has changed them otherwise.
+func (t *tracer) missed(net *keyspace.Net) (missed []keyspace.NetChange) {
+	for k, acts := range t.acts {
+		if acts&keyspace.Missed != 0 && !t.hasChanged(net, k) {
+			missed = append(missed, keyspace.NetChange{DB: k.db, Key: []byte(k.key)})
+		}
+	}
+	return missed
+}
+
+// hasChanged reports whether the present command has changed a key. The removal of an expired key does not count.
+func (t *tracer) hasChanged(net *keyspace.Net, k actedKey) bool {
+	for c := range net.Of([]byte(k.key)) {
+		if c.DB != k.db || c.Before == c.After {
+			continue
+		}
+		return c.After != keyspace.Item{} || !hasExpired(c.Before, t.store.now())
+	}
+	return false
 }
 
 // removals reports changes that no command has asked for, before their commit.

@@ -71,6 +71,19 @@ func (r *Replica) RestoreHolds(stored []Hold) {
 	}
 }
 
+// HoldsDeletion reports whether this member keeps the files from before a mass deletion, or has yet to decide on that.
+func (r *Replica) HoldsDeletion() bool {
+	u := &r.deletionHolds
+	if len(u.holds) > 0 {
+		return true
+	}
+	if u.machine.undoable == nil {
+		return false
+	}
+	slot, _ := u.machine.undoable.MassDeletion()
+	return slot > u.seen
+}
+
 // logLimit returns the size of the log after a deletion that ends its hold.
 func (u *deletionHolds) logLimit() int64 {
 	return heldPerMinBytes*u.opts.SnapshotMinBytes + heldPerData*u.machine.Bytes()

@@ -93,7 +93,12 @@ func (h *randomHistory) allKeys() []string {
 
 // send sends a write, whose commands may fail.
 func (h *randomHistory) send(c plainConn, who, write string, keys, queues []string) {
-	commands := strings.Split(write, "|")
+	commands, present := strings.Split(write, "|"), map[string]bool{}
+	if who == "app" && strings.Contains(write, "DEL") {
+		for _, key := range h.allKeys() {
+			present[key] = c.do("EXISTS", key) == "1"
+		}
+	}
 	if len(commands) > 1 {
 		commands = slices.Concat([]string{"MULTI"}, commands, []string{"EXEC"})
 	}
@@ -106,6 +111,9 @@ func (h *randomHistory) send(c plainConn, who, write string, keys, queues []stri
 				word = keys[k]
 			}
 			words[i] = word
+			if words[0] == "DEL" && who == "app" && !present[word] { // since 0.8 that is a conflict, which has its own story
+				words[i] = "absent"
+			}
 		}
 		h.told = append(h.told, who+": "+strings.Join(words, " "))
 		c.do(words...)

@@ -122,6 +122,8 @@ func del(c *command.Call) {
 		if c.Del(key) {
 			c.Note(key, keyspace.Deleted)
 			n++
+		} else {
+			c.Note(key, keyspace.Missed)
 		}
 	}
 	c.Out = resp.AppendInt(c.Out, n)

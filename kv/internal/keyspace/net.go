@@ -174,6 +174,7 @@ const (
 	Taken     // a client has popped, moved or acknowledged elements, or has read them for a consumer group
 	Named     // LREM or ZREM has removed elements
 	Asked     // a write other than a pop has named it, and may have found nothing to change
+	Missed    // DEL or UNLINK has not found it
 )
 
 // Flushed reports whether the command has flushed the keys that a database had before it.

@@ -2,15 +2,25 @@ package pipeline
 
 import (
 	"diskv/internal/state/idlewrite"
+	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
+	"diskv/server/node"
 )
 
 // A plain write that is likely to change nothing, such as a poll of an empty queue, has a trial like a script (trial.go). Its
-// connection's forecast chooses it. Two more rules apply:
+// connection's forecast chooses it. Three more rules apply:
 //
 //  1. While a disk is low, the dispatcher chooses in place of the forecast (low_disk.go).
 //  2. It gives its trial up if a write or a message follows in its pipeline. A declined trial would otherwise cost a second slot.
+//  3. While the member holds the files of a mass deletion, the store declines a DEL that finds no key, because an undo has to see it.
+
+// observeHolds tells the present store whether rule 3 applies. It runs on the event loop.
+func (m *Member) observeHolds(r *replica.Replica) {
+	if !m.Options.Shardmaster() && !r.Paused() {
+		node.StoreOf(r).LogMissedDeletions(r.HoldsDeletion())
+	}
+}
 
 // idleKind returns the kind of a request that may be such a write. Pollers call it.
 func (m *Member) idleKind(req *command.Request) idlewrite.Kind {

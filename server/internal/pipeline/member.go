@@ -178,6 +178,7 @@ func NewMember(env Env, r *reserve.Reserve) *Member {
 // BeginRound runs on the event loop, before it takes new batches.
 func (m *Member) BeginRound(r *replica.Replica) {
 	m.observeScripts(r)
+	m.observeHolds(r)
 	m.trimReaders(r)
 	m.unsent.turn(r, m.Pool)
 	m.observeEviction(r)

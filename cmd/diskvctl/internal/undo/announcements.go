@@ -59,9 +59,9 @@ func (p *plan) covers(group shard.GroupID, d *health.Deletion) bool {
 	return p.coverage.removed[group] >= d.Keys // a loop shares its range with rightful deletions
 }
 
-// isStillAbsent reports whether a conflict has lost its value in a selected write, and nobody has written or copied it since.
+// isStillAbsent reports whether a conflict has lost its value in a selected write, and nobody has written, deleted or copied it since.
 func (e *entry) isStillAbsent() bool {
-	return e.before.Exists() && !e.now.Exists() && e.restsSinceSelection() && e.heldBy != needs.Returned
+	return e.before.Exists() && !e.now.Exists() && e.restsSinceSelection() && e.missed == nil && e.heldBy != needs.Returned
 }
 
 // closed yields the announcements in a survey that this undo ends.

@@ -67,6 +67,7 @@ type observations struct {
 	drops    drops     // nil unless a stream has some
 	late     *Write    // the first write of a client that the shown plan lacks
 
+	missed    *Write // a later deletion that has not found it
 	unchanged *Write // the first later write that has named it, and has found nothing to change
 
 	removals  int   // selected writes that have deleted it

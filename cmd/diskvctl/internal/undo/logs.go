@@ -85,6 +85,7 @@ func (l *logs) selectWrites(ctx context.Context) (*view, error) {
 		ends[id] = l.readers[id].Last().Slot
 	}
 	l.plan.ends = ends
+	l.plan.settleMissed()
 	if err := l.checkFormerGroups(live); err != nil {
 		return nil, err
 	}

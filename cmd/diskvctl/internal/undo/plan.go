@@ -57,9 +57,10 @@ type plan struct {
 	sweeps      []sweep
 	derivations derivations
 	returns     returns
-	prefix      string         // that Into has added to the keys
-	joints      []*jointWrite  // only for an overwrite
-	restores    map[place]bool // the writes of undos that follow the shown plan
+	missed      []missedDeletion // in the selection, during the first reading
+	prefix      string           // that Into has added to the keys
+	joints      []*jointWrite    // only for an overwrite
+	restores    map[place]bool   // the writes of undos that follow the shown plan
 	merging     bool
 	replacing   bool
 	copying     bool

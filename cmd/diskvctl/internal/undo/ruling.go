@@ -217,6 +217,9 @@ func (u *Undo) obstacleOfEarlierUndo(e *entry, st *standing) remark {
 // changesSince returns the later writes of clients that the key has, or may have.
 func (e *entry) changesSince(st *standing) changesSince {
 	v := st.changesSince()
+	if v.first == nil && e.missed != nil {
+		v = changesSince{first: e.missed, writes: 1}
+	}
 	if v.first == nil {
 		v.first = e.unseen
 	}
