@@ -14,7 +14,6 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
@@ -201,14 +200,13 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	now, expires := s.now(), s.space.Expires+s.space.DatesSet
 	c := s.newCall(dst, now, now)
 	c.Logged = true
-	s.lowDisk.outcome = lowdisk.Outcome{}
-	changes := s.stats.unsaved
 	s.start(c, cmd, a)
 	if s.pausing.ruined {
 		return c.Out, true
 	}
-	if cmd.LowDisk {
-		s.chargeLowDisk(cmd, a, c.Out[len(dst):], s.stats.unsaved != changes)
+	refused := cmd.LowDisk && refusedForDisk(c.Out[len(dst):])
+	if refused {
+		s.lowDisk.inVain += int64(cmd.Size()) + framingBytes
 	}
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
@@ -216,7 +214,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if a.grows || a.mayGrow {
 		s.evictAtLimit() // as in Redis, before the next read
 	}
-	return c.Out, !cmd.LowDisk || !refusedForDisk(c.Out[len(dst):])
+	return c.Out, !refused
 }
 
 // newCall returns the call of the next command, in memory that all calls reuse. The times are in ms.
@@ -327,9 +325,6 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	} else {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()
-		}
-		if c.Logged && s.lowDisk.following {
-			s.followOnLowDisk(cmd, a)
 		}
 		s.tracer.command(cmd, a)
 		s.commit()

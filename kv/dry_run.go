@@ -19,7 +19,7 @@ import (
 //  2. Its reply stands only if nothing has changed, and the log would have given the same one. Such a run is a *trial*, and ends like a query.
 //  3. The log gives the refusals, because it has the present limits and stamps. The exceptions are a low disk, and early_refusal.go.
 //  4. Only changes of keys can be rolled back here. The polls of streams and SCRIPT LOAD end the run themselves before a change, and a
-//     script stops at its first one (script_trial.go).
+//     script stops at its first one (script_trial.go). Only for the refusal of a low disk does it run to its end.
 
 // dryPurpose is the question that a dry run answers.
 type dryPurpose uint8
@@ -27,27 +27,25 @@ type dryPurpose uint8
 const (
 	forReply   dryPurpose = iota // a trial: can a query answer the write?
 	forEffect                    // would the write change anything? See low_disk_idle.go.
-	forRefusal                   // would a low disk refuse its scripts before their first permitted write? See low_disk.go.
+	forRefusal                   // would a low disk refuse its scripts? See low_disk.go.
 )
 
 // dryEffect is what a write would do in the present state.
 type dryEffect uint8
 
 const (
-	dryChanges   dryEffect = iota // also if it ends the run itself, or its user may not run it
-	dryUnchanged                  // also for a refusal that precedes the run
-	dryPostpones                  // it only puts off deadlines
-	dryRefused                    // by a low disk, while it runs
-	dryUnknown                    // it cannot run dry, takes too long, or needs a value from the disk or a time entry
+	dryChanges    dryEffect = iota // also if it ends the run itself, or its user may not run it
+	dryUnchanged                   // also for a refusal that precedes the run
+	dryRefused                     // by a low disk, while it runs
+	dryUnknown                     // it cannot run dry, takes too long, or needs a value from the disk or a time entry
+	dryLacksValue                  // in place of dryUnknown, if a run to the end needs a value from the disk
 )
 
 // dryRun is the result of a dry run.
 type dryRun struct {
-	effect    dryEffect
-	reply     []byte // only a trial that stands has appended one
-	retry     bool   // the trial must run again, when the state has what it waits for
-	sawChance bool   // a script has drawn random numbers, so the log may take another way
-	drains    bool   // see [lowdisk.Debts.Drains]; only for the purpose forEffect
+	effect dryEffect
+	reply  []byte // only a trial that stands has appended one
+	retry  bool   // the trial must run again, when the state has what it waits for
 }
 
 // errNeedsLog ends a dry run. No client gets it.
@@ -126,15 +124,14 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 		c.NeedLog()
 		return
 	}
-	if endsOwnTrial[a.spec] || loadsProgram(a.spec) {
+	if t.endsBeforeChange(a.spec) || loadsProgram(a.spec) {
 		c.Trial = true
 		c.NowIsBound = false // no such reply shows the time, and a poll that is idle at a later time is idle now
 	}
 	s.run(c, a)
-	t.result.effect = s.dryEffect(c, cmd, a)
-	t.result.drains = t.purpose == forEffect && !c.Budget.Overdrawn() && s.lowDisk.debts.Drains(s.sizeChanges)
+	t.result.effect = s.dryEffect(c)
 	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
-	changed := t.result.effect == dryChanges || t.result.effect == dryPostpones
+	changed := t.result.effect == dryChanges
 	if t.purpose != forReply || changed || a.transaction != nil && slices.ContainsFunc(a.transaction.commands, byLog) {
 		c.NeedLog()
 	}
@@ -177,11 +174,16 @@ func isOftenIdle(c *command.Call, spec *Spec, args [][]byte) bool {
 // endsOwnTrial has the writes to streams that end a dry run by themselves, before their first change.
 var endsOwnTrial = specsOf("xreadgroup", "xautoclaim", "xtrim")
 
+// endsBeforeChange reports whether a command must do that now.
+func (t *trial) endsBeforeChange(spec *Spec) bool {
+	return t.running && t.purpose != forRefusal && endsOwnTrial[spec]
+}
+
 // dryEffect judges the command that has just run.
-func (s *Store) dryEffect(c *command.Call, cmd *Command, a *admission) dryEffect {
+func (s *Store) dryEffect(c *command.Call) dryEffect {
 	switch {
-	case s.onlyPostpones(cmd, a):
-		return dryPostpones
+	case s.trial.purpose == forRefusal:
+		return s.effectAtEnd(c.Budget)
 	case s.hasEffects() || c.Budget.Refusal == errNeedsLog:
 		return dryChanges
 	case c.MustRetry:
@@ -190,6 +192,21 @@ func (s *Store) dryEffect(c *command.Call, cmd *Command, a *admission) dryEffect
 		return dryRefused
 	case c.Budget.Overdrawn():
 		return dryUnknown
+	}
+	return dryUnchanged
+}
+
+// effectAtEnd is dryEffect for scripts that have gone on behind their first change.
+func (s *Store) effectAtEnd(b *work.Budget) dryEffect {
+	switch {
+	case b.Missing() != nil:
+		return dryLacksValue
+	case b.Refusal == errLowDisk:
+		return dryRefused
+	case b.Overdrawn():
+		return dryUnknown
+	case s.hasEffects():
+		return dryChanges
 	}
 	return dryUnchanged
 }

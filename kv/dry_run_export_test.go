@@ -4,5 +4,5 @@ package kv
 func (s *Store) RunDry(encoded []byte, now int64) (changes, known bool) {
 	effect := dryUnknown
 	s.examineWrite(encoded, func(_ *Command, a *admission) { effect = s.runDry(nil, now, a, forEffect).effect })
-	return effect == dryChanges || effect == dryPostpones, effect != dryUnknown
+	return effect == dryChanges, effect != dryUnknown
 }

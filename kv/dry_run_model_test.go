@@ -101,6 +101,16 @@ func (w *dryTwins) try(words []string, lowDisk bool, keys [][]byte) string {
 	return string(reply)
 }
 
+// runToEnd runs a script dry, as on a low disk, in which a command comes twice behind a change.
+func (w *dryTwins) runToEnd(words []string) {
+	const source = "redis.call('del', redis.call('randomkey') or 'absent') redis.pcall(unpack(ARGV)) redis.pcall(unpack(ARGV))"
+	m := w.tried
+	m.stamps.LowDisk = true
+	m.screen(append([]string{"EVAL", source, "0"}, words...)...)
+	m.stamps.LowDisk = false
+	m.Store.EndLowDisk()
+}
+
 // compare runs a command dry and then in the log. It returns true if the log has changed anything.
 func (w *dryTwins) compare(words []string) (changed bool) {
 	m, line := w.tried, strings.Join(words, " ")
@@ -126,6 +136,7 @@ func (w *dryTwins) compare(words []string) (changed bool) {
 	requireNoTrace := w.watch(keys)
 	mayBeIdle := m.Store.MayBeIdle(m.encode(words...), m.Now)
 	changes, known := m.Store.RunDry(m.encode(words...), m.Now)
+	w.runToEnd(words)
 	requireNoTrace(words)
 	trials := []string{w.try(words, false, keys), w.try(words, true, keys)}
 	inScript := append([]string{"EVALSHA", sha(pcallArgs), "0"}, words...)

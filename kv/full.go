@@ -116,14 +116,5 @@ func (h *scriptHost) failsForDisk(reply []byte) bool {
 	return failedAt(reply, 0) && bytes.Contains(reply, []byte(errLowDisk))
 }
 
-// reportToLowDisk tells the allowance of a low disk what a logged script has done.
-func (h *scriptHost) reportToLowDisk() {
-	call := &storeOf(h.outer).lowDisk.outcome
-	call.Growth += h.growth()
-	call.Renews = call.Renews || h.renewed && h.outer.Space.Journal.Taken == 0
-	call.Works = call.Works || h.added && h.outer.Space.Journal.Taken > 0
-	call.Refused = call.Refused || h.metLowDisk && h.outer.Space.Bytes >= h.bytesBefore
-}
-
 // refusedForDisk reports whether a reply is the refusal of a low disk.
 func refusedForDisk(reply []byte) bool { return string(reply) == "-"+errLowDisk+"\r\n" }

@@ -6,46 +6,28 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/diskspace"
 	"diskv/internal/state/feedqueue"
-	"diskv/kv/internal/command"
-	"diskv/kv/internal/lowdisk"
 	"diskv/kv/internal/spill"
 	"diskv/shard"
 )
 
 // A refusal by the state comes too late for a low disk: the log already has the call with all its arguments, and a client
-// that retries fills the disk with them. So a member refuses before the log what it can foresee, in three steps:
+// that retries fills the disk with them. So a member refuses before the log, at two thresholds:
 //
-//  1. It tries the scripts of a call up to their first permitted write, and refuses the call if the state would.
-//  2. Some refusals come after such a write. They are waste, which package lowdisk bounds.
-//  3. Any write takes some space in the log. So on a disk that is nearly full, clients may only delete whole keys,
+//  1. A *low* disk refuses what the state would refuse. A script runs dry to its end for that. Writes that change nothing get
+//     their replies outside the log (low_disk_idle.go).
+//  2. Any write takes some space in the log. So on a disk that is *nearly full*, clients may only delete whole keys,
 //     then only large ones, and at last only flush a database.
 //
-// Writes that change nothing stay out of the log too: see low_disk_idle.go. For those that free nothing, see low_disk_circles.go.
+// Some writes enter the log *in vain* all the same: a script whose refusal no dry run has foreseen, or a write that changes nothing
+// and cannot have a trial. After maxInVain bytes of those, a dry run must show that a write has an effect.
+//
+// Nobody judges whether an effect is useful. A client that rotates a list for ever reaches the second threshold, and stops there.
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
 
-// errSpent returns the error for a write whose source has used up its part of the allowance.
-func errSpent(effect lowdisk.Effect) string {
-	const untilFree = " until space is free"
-	writes, advice := "refused or growing calls of this script", "the script is refused"+untilFree
-	switch effect {
-	case lowdisk.Large:
-		writes, advice = "large calls of this script", "pass less than 2 KiB of arguments"+untilFree
-	case lowdisk.Pending:
-		writes, advice = "large calls of scripts that are under way", "try again"
-	case lowdisk.Idle:
-		writes, advice = "writes that change nothing", "this one is refused"+untilFree
-	case lowdisk.Postpones:
-		writes, advice = "writes that only extend a time to live", "this one is refused"+untilFree
-	case lowdisk.Untried:
-		writes, advice = "calls of this command", "free some space, or use another member"
-	default:
-	}
-	return "MISCONF a disk of the group has less than --min-free-bytes free, and " + writes + " have used up their share of it: " +
-		advice + "; diskvctl status names the member"
-}
-
 const (
+	errInVain = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that change nothing have used up their share of it: " +
+		"this one is refused until space is free; diskvctl status names the member"
 	errNoRewrites = "MISCONF a disk of the group has no space to write a changed value to a new value file: delete keys or free some space; " +
 		"diskvctl status names the member"
 	errSmallDeletion = "MISCONF a disk of the group is nearly full, and this deletion frees too little for its size: name only keys that exist, " +
@@ -75,6 +57,10 @@ type LogSpace struct {
 }
 
 const (
+	// maxInVain is the number of bytes that writes in vain may take of a low disk.
+	maxInVain = 4 << 20
+	// exemptShare is the divisor of the space for deletions for the vital writes that delete nothing.
+	exemptShare = 8
 	// idleArguments is the number of bytes by which a deletion on a nearly full disk may exceed the keys that it frees.
 	idleArguments = 1 << 10
 	// The last part of the space for deletions, with this divisor, is for those that free this multiple of their size.
@@ -91,31 +77,38 @@ func (l LogSpace) affords(size, freed int64) bool {
 	return size <= freed+idleArguments
 }
 
-// ForgetScreened tells the store that the calls which [Store.RefuseOnLowDisk] has let pass are no longer under way.
-func (s *Store) ForgetScreened() { s.lowDisk.allowance.ForgetPending() }
-
 // LoggedBytes returns about the size of the log that this store has applied.
 func (s *Store) LoggedBytes() int64 { return s.lowDisk.logged }
 
-// EndLowDisk forgets the waste on a low disk.
-func (s *Store) EndLowDisk() {
-	s.lowDisk.allowance = lowdisk.Allowance{}
-	s.lowDisk.debts = lowdisk.Debts{}
-	s.lowDisk.following = false
-}
+// EndLowDisk forgets what writes have taken of a low disk.
+func (s *Store) EndLowDisk() { s.lowDisk = lowDiskWatch{logged: s.lowDisk.logged} }
 
-// lowDiskWatch is what this process has seen of the log.
+// lowDiskWatch is what this process has seen of the log, in bytes.
 type lowDiskWatch struct {
-	logged    int64
-	allowance lowdisk.Allowance
-	debts     lowdisk.Debts
-	outcome   lowdisk.Outcome // of the present call
-	following bool            // debts learns of each logged write
+	logged int64
+	inVain int64 // since the disk became low
+	exempt int64 // of the vital writes that have passed a nearly full disk, and delete nothing
 }
 
-// mayBeIdle reports whether a call counts as idle after its dry run. If the outcome of a run with chance decided that, a script that writes
-// with probability p would write with p². A poll that reads the clock still passes when a job is due, or its queue would never drain.
-func (run dryRun) mayBeIdle() bool { return run.sawChance || run.effect == dryUnchanged }
+func (w *lowDiskWatch) isSpent() bool { return w.inVain >= maxInVain }
+
+// admitInVain counts a write that will probably change nothing. It returns the error instead if the write must stay out of the log.
+func (w *lowDiskWatch) admitInVain(size int64) (refusal string) {
+	if w.isSpent() {
+		return errInVain
+	}
+	w.inVain += size + framingBytes
+	return ""
+}
+
+// admitExempt is the same for a vital write that deletes nothing, on a nearly full disk.
+func (w *lowDiskWatch) admitExempt(size int64, space LogSpace) (refusal string) {
+	if w.exempt+size > (space.ForDeletions-space.ForWrites)/exemptShare {
+		return errNearlyFull
+	}
+	w.exempt += size + framingBytes
+	return ""
+}
 
 // framingBytes is about the size of the records around the commands of a slot.
 const framingBytes = 128
@@ -146,8 +139,7 @@ func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission))
 }
 
 func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now int64, space LogSpace) string {
-	size, allowance := int64(len(encoded)), &s.lowDisk.allowance
-	free := lowdisk.Space{ForWrites: space.ForWrites, ForDeletions: space.ForDeletions}
+	size := int64(len(encoded))
 	switch {
 	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
 		return errFull
@@ -159,47 +151,57 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 		return errNoRewrites
 	}
 	if size > space.ForWrites && !deletesKeys(a) {
-		if admitted := allowance.Admit(lowdisk.Source{Effect: lowdisk.Exempt}, len(encoded), free); !admitted {
-			return errNearlyFull
+		if refusal := s.lowDisk.admitExempt(size, space); refusal != "" {
+			return refusal
 		}
 	}
-	if !cmd.LowDisk {
-		return ""
-	}
-	allowance.Measure(free.ForWrites, s.space.Bytes)
-	foreseen := dryChanges
-	if s.mayFindPresent(a) {
-		foreseen = s.foresee(now, a)
-	}
 	switch {
-	case s.shortages(cmd, a).lowDisk && foreseen == dryChanges:
-		return errLowDisk
-	case allowance.IsSpent(lowdisk.Source{Effect: lowdisk.Overwrites}, free) && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args):
-		return errLowDisk
-	case !a.mayGrow:
+	case !cmd.LowDisk:
 		return ""
-	}
-	return s.refuseCall(&lowdisk.Call{Scripts: s.scriptsOf(cmd, a), Bytes: len(encoded), Held: s.declaredBytes(cmd, a)}, a, now, free)
-}
-
-// refuseCall is refuseOnLowDisk for the decoded call of scripts.
-func (s *Store) refuseCall(call *lowdisk.Call, a *admission, now int64, free lowdisk.Space) string {
-	allowance := &s.lowDisk.allowance
-	if spent := allowance.Judge(call, free); spent != lowdisk.None {
-		return errSpent(spent)
-	}
-	run := s.runLeadingScripts(now, a)
-	if run.effect == dryRefused && !run.sawChance {
-		return errLowDisk
-	}
-	if run.mayBeIdle() && allowance.BarsIdle(call) {
-		return errSpent(lowdisk.Idle)
-	}
-	if admitted := allowance.AdmitCall(call); !admitted {
-		return errSpent(lowdisk.Pending)
+	case s.shortages(cmd, a).lowDisk:
+		return s.refuseGrowth(now, a)
+	case a.mayGrow:
+		return s.refuseScripts(now, a, size)
 	}
 	return ""
 }
+
+// refuseGrowth returns the error for the decoded write that needs more space, or "" if it may find its group or consumer present.
+func (s *Store) refuseGrowth(now int64, a *admission) string {
+	if !s.mayFindPresent(a) {
+		return errLowDisk
+	}
+	if effect := s.foresee(now, a); effect == dryChanges {
+		return errLowDisk
+	}
+	return ""
+}
+
+// refuseScripts runs the decoded call or transaction dry to its end, and returns its error or "".
+func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
+	effect := dryUnknown
+	if s.has(release.ScriptTrials) && !s.replicaOf.withholds(a) && a.mayRunToEnd() {
+		effect = s.runDry(nil, now, a, forRefusal).effect
+	}
+	switch {
+	case effect == dryRefused:
+		return errLowDisk
+	case effect == dryUnchanged:
+		return s.lowDisk.admitInVain(size)
+	case effect == dryUnknown && s.lowDisk.isSpent():
+		return errInVain
+	}
+	return ""
+}
+
+// mayRunToEnd reports whether a dry run can roll back all plain writes of a transaction. The host of a script checks its commands.
+func (a *admission) mayRunToEnd() bool {
+	lasts := func(c admitted) bool { return c.write && !c.spec.RunsScript() && !rollsBack(c.spec) }
+	return a.transaction == nil || !slices.ContainsFunc(a.transaction.commands, lasts)
+}
+
+// rollsBack reports whether a write leaves no trace in a dry run. A message leaves only when its command commits.
+func rollsBack(spec *Spec) bool { return undoableWrites[spec] || spec.Flags&PubSub != 0 }
 
 // mayRewrite reports whether a write may change a value that is on disk. A script need not declare its keys, so it counts once the
 // changed values have filled their memory.
@@ -252,25 +254,6 @@ func deletesKeys(a *admission) bool {
 	return keyDeletions[a.spec] || a.spec.Name == "flushall" || a.spec.Name == "flushdb"
 }
 
-// runLeadingScripts runs the decoded command dry, up to its first permitted or plain write.
-func (s *Store) runLeadingScripts(now int64, a *admission) dryRun {
-	if !s.has(release.ScriptTrials) || s.replicaOf.withholds(a) {
-		return dryRun{effect: dryUnknown}
-	}
-	plain := -1
-	if t := a.transaction; t != nil {
-		plain = slices.IndexFunc(t.commands, func(c admitted) bool { return c.write && !c.spec.RunsScript() })
-		if plain >= 0 {
-			t.commands = t.commands[:plain]
-		}
-	}
-	run := s.runDry(nil, now, a, forRefusal)
-	if plain >= 0 && run.effect == dryUnchanged {
-		run.effect = dryUnknown
-	}
-	return run
-}
-
 // partsOf returns the commands of a transaction, or the command itself.
 func partsOf(cmd *Command, a *admission) []admitted {
 	if a.transaction != nil {
@@ -279,56 +262,19 @@ func partsOf(cmd *Command, a *admission) []admitted {
 	return []admitted{{*a, cmd.Args}}
 }
 
-// declaredBytes returns the size of the items that a command or transaction declares.
-func (s *Store) declaredBytes(cmd *Command, a *admission) int64 {
-	return s.itemBytes(cmd.DB, partsOf(cmd, a))
-}
-
-// deletedBytes returns the size of the items that a command or transaction deletes by name.
-func (s *Store) deletedBytes(cmd *Command, a *admission) int64 {
-	other := func(c admitted) bool { return !keyDeletions[c.spec] }
-	return s.itemBytes(cmd.DB, slices.DeleteFunc(slices.Clone(partsOf(cmd, a)), other))
-}
-
-// itemBytes returns the size of the items that some commands declare. Each item counts once.
-func (s *Store) itemBytes(db uint8, commands []admitted) (bytes int64) {
+// deletedBytes returns the size of the items that a command or transaction deletes by name. Each item counts once.
+func (s *Store) deletedBytes(cmd *Command, a *admission) (bytes int64) {
 	seen := map[string]bool{}
-	for _, c := range commands {
+	for _, c := range partsOf(cmd, a) {
+		if !keyDeletions[c.spec] {
+			continue
+		}
 		for _, key := range c.spec.Keys(c.args) {
-			if it, present := s.space.DBs[db].Get(shard.Of(key), key); present && !seen[string(key)] {
+			if it, present := s.space.DBs[cmd.DB].Get(shard.Of(key), key); present && !seen[string(key)] {
 				seen[string(key)] = true
 				bytes += it.Size()
 			}
 		}
 	}
 	return bytes
-}
-
-// scriptsOf returns the scripts and functions that a command or transaction calls, and that may write.
-func (s *Store) scriptsOf(cmd *Command, a *admission) (scripts []lowdisk.Script) {
-	for _, c := range partsOf(cmd, a) {
-		switch {
-		case !c.mayGrow:
-		case c.spec.Flags&command.StoredPrograms != 0:
-			scripts = append(scripts, lowdisk.Script{Name: lowerName(c.args[1])})
-		default:
-			sha := s.scripting.names.Of(c.args[1], s.budget.Pass)
-			scripts = append(scripts, lowdisk.Script{Name: sha, SourceBytes: len(c.args[1]), Unknown: s.programs.Script(sha) == nil})
-		}
-	}
-	return scripts
-}
-
-// chargeLowDisk counts a logged command with the stamp, after its run.
-func (s *Store) chargeLowDisk(cmd *Command, a *admission, reply []byte, changed bool) {
-	if !a.mayGrow {
-		if _, renewal := renewedValue(a.spec, cmd.Args); renewal {
-			s.lowDisk.allowance.Charge(lowdisk.Source{Effect: lowdisk.Overwrites}, int64(cmd.Size()))
-		}
-		return
-	}
-	outcome := s.lowDisk.outcome
-	outcome.Idle = !changed
-	outcome.Refused = outcome.Refused || refusedForDisk(reply)
-	s.lowDisk.allowance.ChargeCall(&lowdisk.Call{Scripts: s.scriptsOf(cmd, a), Bytes: cmd.Size()}, outcome)
 }

@@ -180,50 +180,24 @@ func TestTrialsOnALowDiskLeaveNoTrace(t *testing.T) {
 }
 
 func TestIdleWritesWithoutATrialHaveAShareOfALowDisk(t *testing.T) {
-	job := strings.Repeat("x", 4000)
-	for line, want := range map[string]int{"LREM jobs 0 " + job: 1000, "FT.DROPINDEX absent": 1500, "FUNCTION DELETE absent": 1500, "SWAPDB 1 2": 1600} {
+	long := strings.Repeat("x", 4000)
+	for _, line := range []string{"LREM jobs 0 " + long, "SCRIPT LOAD return--" + long} {
 		m := newQueues(t, release.Current)
+		m.load("return--" + long)
 		admit := func(line string) string { return m.Store.AdmitIdle(m.encode(strings.Fields(line)...), m.Now) }
 		require.True(t, m.Store.MayBeIdle(m.encode(strings.Fields(line)...), m.Now), line)
 		m.stamps.LowDisk = true
-		require.Equal(t, strings.HasPrefix(line, "LREM"), m.try(transactionOf(strings.Fields(line))...) != "", line)
-		require.Equal(t, strings.HasPrefix(line, "LREM"), m.try(strings.Fields(line)...) != "", line)
+		require.NotEmpty(t, m.try(strings.Fields(line)...), line)
 		calls := 0
 		for calls < 5000 && admit(line) == "" {
 			calls++
 		}
-		require.InDelta(t, want, calls, 200, line)
-		for _, other := range []string{"LREM jobs 0 7", "LPOP jobs", "DEL jobs", "FLUSHALL", "SCRIPT FLUSH", "DISKV.SETTINGS maxmemory 0"} {
+		require.InDelta(t, 1000, calls, 20, line)
+		for _, other := range []string{"LREM jobs 0 7", "LPOP jobs", "DEL jobs", "FLUSHALL", "SCRIPT FLUSH", "FT.DROPINDEX index DD", "DISKV.SETTINGS maxmemory 0"} {
 			require.Empty(t, admit(other), other)
 		}
 		m.Store.EndLowDisk()
 		require.Empty(t, admit(line), line)
-	}
-}
-
-func TestLaterDeadlinesHaveAShareOfALowDisk(t *testing.T) {
-	key := strings.Repeat("k", 4000)
-	for _, line := range []string{"EXPIRE K 200", "GETEX K EX 200", "PERSIST K", "MULTI PEXPIRE K 200000"} {
-		m := newScripted(t, release.Current)
-		m.log("SET", key, "v", "EX", "100")
-		m.log("SET", "lasting", "v")
-		encode := func(line string) []byte {
-			line, inTransaction := strings.CutPrefix(line, "MULTI ")
-			words := strings.Fields(strings.ReplaceAll(line, " K", " "+key))
-			if inTransaction {
-				words = transactionOf([]string{"EXISTS", "absent"}, words)
-			}
-			return m.encode(words...)
-		}
-		require.True(t, m.Store.MayBeIdle(encode(line), m.Now), line)
-		calls := 0
-		for calls < 5000 && m.Store.AdmitIdle(encode(line), m.Now) == "" {
-			calls++
-		}
-		require.InDelta(t, 1000, calls, 100, line)
-		for _, freeing := range []string{"EXPIRE K 5", "EXPIRE K 0", "EXPIRE lasting 900", "DEL K"} {
-			require.False(t, m.Store.MayBeIdle(encode(freeing), m.Now), freeing)
-		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 )
 
@@ -18,9 +19,10 @@ func (m *scripted) screen(words ...string) string {
 
 func TestALowDiskRefusesBeforeTheLogWhatTheStateWould(t *testing.T) {
 	const add = " return redis.call('rpush', 'jobs', 'x')"
+	const addMuch = " return redis.call('rpush', 'new', ('x'):rep(20000))"
 	script := func(source string) []string { return evalWords(source, "") }
 	for _, level := range []release.Level{release.StampedLowDisk, release.Current} {
-		m := newScripted(t, level, "RPUSH jobs 1 2 3 4 5 6", "SET lease 1 EX 1000")
+		m := newScripted(t, level, "RPUSH jobs 1 2 3 4 5 6", "SET lease 1 EX 1000", "XADD events 1 f v", "XGROUP CREATE events g 0")
 		m.load(callArgs)
 		m.log("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('add', function() redis.call('time')"+add+" end)")
 		var got traces
@@ -40,9 +42,15 @@ func TestALowDiskRefusesBeforeTheLogWhatTheStateWould(t *testing.T) {
 			{[]string{"FCALL", "add", "0"}, true},
 			{transactionOf([]string{"GET", "lease"}, script("return 1"), script(add)), true},
 			{[]string{"SCRIPT", "LOAD", longSource}, true},
+			{script("math.random()" + add), true},
+			{script("redis.call('expire', 'lease', 2000) redis.call('publish', 'news', 1)" + addMuch), true},
+			{script("redis.call('lpop', 'jobs') redis.call('scan', 0) redis.call('xtrim', 'events', 'maxlen', 0)" + addMuch), true},
+			{script("redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'events', '>')" + addMuch), true},
+			{transactionOf([]string{"DEL", "lease"}, []string{"XTRIM", "events", "MAXLEN", "0"}, []string{"PUBLISH", "news", "1"}, script(add)), true},
 
 			{[]string{"SCRIPT", "LOAD", callArgs}, false},
 			{script("redis.call('time') return redis.call('lpop', 'jobs')"), false},
+			{script("redis.call('lpop', 'jobs')" + add), false},
 			{script("redis.pcall('set', 'k', 1) return 7"), false},
 			{script("if math.random() < 2 then return 1 end" + add), false},
 			{transactionOf([]string{"GET", "lease"}, script("return redis.call('get', 'lease')")), false},
@@ -55,7 +63,6 @@ func TestALowDiskRefusesBeforeTheLogWhatTheStateWould(t *testing.T) {
 			require.Empty(t, got, c.words)
 			require.Equal(t, c.refused, strings.HasPrefix(m.log(c.words...), "-MISCONF "), c.words)
 		}
-		require.Empty(t, m.screen(script("math.random()"+add)...), "the log would draw another number")
 		require.Empty(t, m.screen(script("while true do end")...))
 	}
 }
@@ -70,97 +77,114 @@ func TestALowDiskLeavesARepeatedOperationToItsSession(t *testing.T) {
 	require.NotEmpty(t, m.screen(call...))
 }
 
-func TestCallsThatWasteALowDiskAreBarred(t *testing.T) {
-	payload := strings.Repeat("x", 15_000)
-	for name, call := range map[string]func(i int) []string{
-		"refused after a change": func(int) []string {
-			return evalWords("redis.call('expire', 'jobs', 1000) return redis.call('rpush', 'new', ARGV[1], ARGV[1])", payload)
-		},
-		"ignores its refusal": func(int) []string { return evalWords("redis.pcall('rpush', 'new', ARGV[1]) return 1", payload) },
-		"adds more than it takes": func(int) []string {
-			return evalWords("redis.call('lpop', 'jobs') return redis.call('rpush', 'new', ('x'):rep(15000))", "")
-		},
-		"publishes": func(int) []string { return evalWords("return redis.call('publish', 'news', ARGV[1])", payload) },
-		"behind a plain write": func(int) []string {
-			return transactionOf([]string{"DEL", "absent"}, evalWords("return redis.call('rpush', 'new', ARGV[1])", payload))
-		},
-		"has a new source each time": func(i int) []string {
-			return evalWords(fmt.Sprintf("redis.call('expire', 'jobs', 1000) redis.call('rpush', 'new', '%d%s', '%[2]s')", i, payload), "")
-		},
-	} {
-		for _, level := range []release.Level{release.StampedLowDisk, release.Current} {
-			m := newQueues(t, level)
-			m.stamps.LowDisk = true
-			calls := 0
-			for ; m.screen(call(calls)...) == "" && calls < 1000; calls++ {
-				m.log(call(calls)...)
-			}
-			require.Contains(t, m.screen(call(calls)...), "used up their share", name)
-			require.InDelta(t, 240, calls, 110, name)
+// inVain is the text of the error for a write whose dry run has shown no effect.
+const inVain = "used up their share"
 
-			require.Empty(t, m.screen(evalWords("return redis.call('del', 'jobs')", "")...), name)
-			m.Store.EndLowDisk()
-			require.Empty(t, m.screen(call(calls)...), name)
-		}
+// repeatUntilRefused logs a call while its member lets it pass, and returns the number of calls.
+func (m *scripted) repeatUntilRefused(words ...string) (calls int) {
+	for ; calls < 1000 && m.screen(words...) == ""; calls++ {
+		m.log(words...)
+	}
+	return calls
+}
+
+// spendLowDisk uses up the space for writes in vain.
+func (m *scripted) spendLowDisk() {
+	poll := evalWords("redis.call('time')", strings.Repeat("x", 100_000))
+	m.repeatUntilRefused(poll...)
+	require.Contains(m.T, m.screen(poll...), inVain)
+}
+
+func TestALowDiskBoundsTheCallsThatEnterTheLogInVain(t *testing.T) {
+	const add = " return redis.call('rpush', 'new', ARGV[1], ARGV[1])"
+	payload := strings.Repeat("x", 400_000)
+	for name, call := range map[string][]string{
+		"too long for a dry run":         evalWords("while os.clock() < 0.02 do end"+add, payload),
+		"behind a write that would last": evalWords("redis.pcall('ft.dropindex', 'absent')"+add, payload),
+		"the same in a transaction":      transactionOf([]string{"SWAPDB", "1", "2"}, evalWords(add, payload)),
+		"ignores its refusal":            evalWords("redis.pcall('rpush', 'new', ARGV[1]) return 1", payload),
+		"a poll that reads the clock":    evalWords("redis.call('time') return redis.call('lpop', 'absent')", payload),
+	} {
+		m := newQueues(t, release.Current)
+		m.stamps.LowDisk = true
+		require.Equal(t, 11, m.repeatUntilRefused(call...), name)
+		require.Contains(t, m.screen(call...), inVain, name)
+		require.Empty(t, m.screen(evalWords("return redis.call('del', 'jobs')", payload)...), name)
+		m.Store.EndLowDisk()
+		require.Empty(t, m.screen(call...), name)
 	}
 }
 
-func TestLargeArgumentsDoNotBarAScriptFromDeleting(t *testing.T) {
-	const deletes, keeps = "return redis.call('del', KEYS[1])", "return redis.call('persist', KEYS[1])"
-	large := strings.Repeat("x", 20_000)
-	m := newScripted(t, release.Current, "SET small 1", "SETRANGE first 30000 x", "SETRANGE second 30000 x")
-	untilRefused := func(words ...string) (calls int) {
-		for ; calls < 1000 && m.screen(words...) == ""; calls++ {
-			m.log(words...)
+func TestNoWriteWithAnEffectCountsAsInVain(t *testing.T) {
+	padding := strings.Repeat("x", 400_000)
+	for _, source := range []string{
+		"return redis.call('rpoplpush', 'jobs', 'jobs')",
+		"return redis.call('set', 'lock', 1, 'ex', 100)",
+		"while os.clock() < 0.02 do end return redis.call('lpop', 'jobs')",
+	} {
+		m := newQueues(t, release.Current)
+		m.log("SET", "lock", "1", "EX", "100")
+		m.stamps.LowDisk = true
+		for range 12 {
+			require.Empty(t, m.screen(evalWords(source, padding)...), source)
+			require.NotEqual(t, byte('-'), m.log(evalWords(source, padding)...)[0], source)
 		}
-		return calls
+		require.Empty(t, m.screen(evalWords("redis.call('time')", "")...), source)
 	}
-	for i := range 300 {
-		m.log("SET", fmt.Sprint(i), "1")
-	}
-	m.stamps.LowDisk = true
-	for i := 0; i < 300 && m.screen("EVAL", deletes, "1", fmt.Sprint(i), large) == ""; i++ {
-		m.log("EVAL", deletes, "1", fmt.Sprint(i), large)
-	}
-	require.Contains(t, m.screen("EVAL", deletes, "1", "small", large), "large calls of this script")
-	require.Equal(t, 1, untilRefused("EVAL", deletes, "1", "first", large), "the key pays for one call")
-	require.Empty(t, m.screen("EVAL", deletes, "1", "small"))
+}
 
-	require.InDelta(t, 220, untilRefused("EVAL", keeps, "1", "second", large), 30, "a key that stays pays for nothing")
-	require.Empty(t, m.screen("EVAL", deletes, "1", "second"))
+func TestWorkersDrainAfterWritesInVain(t *testing.T) {
+	m := newQueues(t, release.Current)
+	m.log("SET", "lock", "1", "EX", "100")
+	m.Store.Listen(func(kv.Publication) {})
+	m.stamps.LowDisk = true
+	m.spendLowDisk()
+	pass := func(words []string) {
+		require.Empty(t, m.Store.AdmitIdle(m.encode(words...), m.Now), words)
+		require.Empty(t, m.screen(words...), words)
+		require.NotEqual(t, byte('-'), m.log(words...)[0], words)
+	}
+	for i, inScript := range []bool{false, true} {
+		id := fmt.Sprint(i + 1)
+		for _, line := range []string{
+			"LMOVE jobs active LEFT LEFT", "LREM active 1 " + id, "RPOPLPUSH jobs jobs", "RPOPLPUSH jobs active", "LMOVE active jobs LEFT RIGHT",
+			"LMOVE jobs jobs LEFT RIGHT", "SPOP members", "ZPOPMIN delayed", "SET lock 2 EX 200", "EXPIRE lock 300",
+			"XREADGROUP GROUP workers w STREAMS events >", "XAUTOCLAIM events workers other 0 0", "XACK events workers 1", "XGROUP SETID events workers 0",
+		} {
+			if inScript {
+				pass(evalWords(callArgs, line))
+			} else {
+				pass(strings.Fields(line))
+			}
+		}
+	}
+	pass(evalWords(callArgs, "PUBLISH news x"))
+	pass(transactionOf([]string{"PUBLISH", "news", "x"}, evalWords(callArgs, "LPOP jobs")))
+	pass(evalWords("redis.call('time') math.random() return redis.call('lpop', 'jobs')", ""))
+	pass([]string{"SCRIPT", "LOAD", "return 1"})
+}
+
+func TestAWorkerWithValuesOnDiskDrainsAfterWritesInVain(t *testing.T) {
+	m := newScripted(t, release.Current)
+	withDisk(m.Machine)
+	m.log("RPUSH", "jobs", valueNumber(1), valueNumber(2))
+	cold.SpillNow(m.Store.Values())
+	m.Store.Values().OnMiss(func([]*cold.Fetch, bool) error { return cold.ErrLater })
+	m.stamps.LowDisk = true
+	m.spendLowDisk()
+	require.Empty(t, m.screen(evalWords(callArgs, "LPOP jobs")...))
 }
 
 func TestAWorkerIsNeverBarred(t *testing.T) {
 	m := newQueues(t, release.Current)
 	m.stamps.LowDisk = true
+	m.spendLowDisk()
 	source := "redis.call('set', 'result:' .. redis.call('lpop', 'jobs'), ARGV[1]) return 1 --" + strings.Repeat("-", 15_000)
 	for range 1000 {
 		call := evalWords(source, strings.Repeat("x", 700))
 		require.Empty(t, m.screen(call...))
 		require.Equal(t, ":1\r\n", m.log(call...))
 	}
-}
-
-func TestWorkersWithResultsUsePlentyOfSpace(t *testing.T) {
-	m := newQueues(t, release.Current)
-	m.stamps.LowDisk = true
-	finish := evalWords("redis.call('lpop', 'jobs') return redis.call('rpush', 'results', ARGV[1], ARGV[1])", strings.Repeat("x", 7000))
-	free := int64(74 << 20)
-	untilBarred := func() (jobs int) {
-		for ; jobs < 2000; jobs++ {
-			call := m.encode(finish...)
-			if m.Store.RefuseOnLowDisk(call, m.Now, kv.LogSpace{ForWrites: free, ForDeletions: free}) != "" {
-				break
-			}
-			require.Equal(t, byte(':'), m.log(finish...)[0])
-			free -= int64(len(call))
-		}
-		return jobs
-	}
-	require.InDelta(t, 1350, untilBarred(), 150, "10 MiB of plenty, and then the share")
-	m.log("DEL", "results")
-	require.InDelta(t, 40, untilBarred(), 39, "the deletion gives back all but the log")
-	require.Greater(t, free, int64(60<<20))
 }
 
 func TestANearlyFullDiskTakesOnlyDeletions(t *testing.T) {
@@ -207,52 +231,9 @@ func TestSmallDeletionsLeaveTheSpaceForLargeOnes(t *testing.T) {
 	}
 }
 
-func TestRenewalsHaveAShareOfALowDisk(t *testing.T) {
-	line := "SETEX lock 100 " + strings.Repeat("x", 1000)
-	for _, renewal := range [][]string{strings.Fields(line), evalWords(callArgs, line)} {
-		m := newScripted(t, release.Current, line)
-		m.stamps.LowDisk = true
-		renewals := 0
-		for ; renewals < 5000 && m.screen(renewal...) == ""; renewals++ {
-			require.Equal(t, "+OK\r\n", m.log(renewal...))
-		}
-		require.InDelta(t, 3800, renewals, 500)
-	}
-}
-
-func TestPollsThatFindNothingHaveAShareOfALowDisk(t *testing.T) {
-	testIdlePolls(t, "redis.call('time')", true)
-	testIdlePolls(t, "math.random()", false)
-}
-
-func testIdlePolls(t *testing.T, first string, passesWithJob bool) {
-	t.Helper()
-	m := newScripted(t, release.Current)
-	poll := evalWords(first+" if redis.call('exists', 'jobs') == 1 then return redis.call('lpop', 'jobs') end", "")
-	poll = append(poll, strings.Repeat("a", 1500))
-	m.log(poll...)
-	m.stamps.LowDisk = true
-	polls := 0
-	for ; polls < 4000 && m.screen(poll...) == ""; polls++ {
-		m.log(poll...)
-	}
-	require.Greater(t, polls, 2000)
-	require.Contains(t, m.screen(poll...), "change nothing")
-	require.Equal(t, passesWithJob, m.screen(transactionOf(poll, []string{"DEL", "k"})...) == "")
-	m.stamps.LowDisk = false
-	m.log("RPUSH", "jobs", "1")
-	m.stamps.LowDisk = true
-	require.Equal(t, passesWithJob, m.screen(poll...) == "")
-}
-
-func TestIdlePollsLeaveTheChanceOfOtherScripts(t *testing.T) {
+func TestALowDiskKeepsTheChancesOfAScript(t *testing.T) {
 	m := newQueues(t, release.Current)
 	m.stamps.LowDisk = true
-	poll := evalWords("redis.call('time')", strings.Repeat("a", 1500))
-	for polls := 0; polls < 4000 && m.screen(poll...) == ""; polls++ {
-		m.log(poll...)
-	}
-	require.Contains(t, m.screen(poll...), "change nothing")
 	for _, chance := range []string{"math.random() < 0.3", "redis.sha1hex(redis.call('time')[2]) < '4d'"} {
 		sample, pops := evalWords("if "+chance+" then return redis.call('lpop', 'jobs') end return 0", ""), 0
 		for range 1000 {

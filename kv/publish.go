@@ -68,8 +68,7 @@ func publish(c *command.Call) {
 		scope = ToShard
 	}
 	s, size := storeOf(c), len(channel)+len(payload)
-	s.lowDisk.outcome.Sends = s.lowDisk.outcome.Sends || c.InScript
-	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil && !s.trial.mutesMessages {
+	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil {
 		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
 	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
@@ -139,7 +138,7 @@ const lookAheadRuns, lookAheadWork = 64, 4 << 20
 // lookAhead repeats a script that is about to be undone, so that the counter meets the channels of its next runs. Workers that pop
 // their channels from one queue would otherwise each return with the count of a channel that another one has just taken.
 func (s *Store) lookAhead(c *command.Call, spec *Spec) {
-	start, end, charged := len(c.Out), s.budget.Used()+lookAheadWork, s.lowDisk.outcome
+	start, end := len(c.Out), s.budget.Used()+lookAheadWork
 	s.trial.holding = true // no monitor or statistic sees these runs
 	s.counting.deferring = true
 	changes := 0
@@ -149,7 +148,6 @@ func (s *Store) lookAhead(c *command.Call, spec *Spec) {
 		c.Out = c.Out[:start]
 	}
 	s.dropEffects()
-	s.lowDisk.outcome = charged
 }
 
 // MayPublish reports whether the command, or a part of the transaction, can publish through the log.

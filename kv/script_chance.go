@@ -103,8 +103,7 @@ func (h *scriptHost) Draws() {
 	h.chance.drew = true
 	switch {
 	case !h.screens || h.neededLog:
-	case storeOf(h.outer).trial.purpose == forRefusal:
-		storeOf(h.outer).trial.result.sawChance = true
+	case storeOf(h.outer).trial.purpose == forRefusal: // it gives no reply but a refusal, so the chances of the others stay in proportion
 	case h.flags&script.NoWrites == 0 || storeOf(h.outer).scripting.reruns.mayLogByChance(h.outer.Args[1]):
 		h.needLog()
 	default:

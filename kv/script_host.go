@@ -117,9 +117,6 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		seed := h.beginChance()
 		out, err := run(engine, script.Run{Host: h, Keys: keys, Args: args, Seed: seed, Budget: c.Budget, Rules: program.Rules(c.Level)})
 		h.endChance()
-		if c.LowDisk && c.Logged {
-			h.reportToLowDisk()
-		}
 		h.end(out, err)
 	}
 }
@@ -182,8 +179,6 @@ type scriptHost struct {
 	changed     bool  // a write has had an effect, unlike DEL of an absent key
 	added       bool  // a command has run that may grow the keys, and is no move
 	renewing    bool  // the present command is a renewal in a shortage
-	renewed     bool  // such a command has run
-	metLowDisk  bool  // the disk has refused a command
 	bytesBefore int64 // of the keys, at the start
 
 	keyed bool // the script has declared or used a key, of shard
@@ -212,7 +207,6 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		return dst
 	}
 	if refusal != "" {
-		h.metLowDisk = h.metLowDisk || refusal == errLowDisk
 		out := resp.AppendError(dst, refusal)
 		h.countRejected(args)
 		h.recordError(out, len(dst))
@@ -223,7 +217,6 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	}
 	h.wrote = h.wrote || a.write
 	h.added = h.added || a.grows && a.spec.Flags&command.Moves == 0 && !h.renewing
-	h.renewed = h.renewed || h.renewing
 	if a.spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
 		h.reportRead(a.spec.Keys(args))
 	}
@@ -234,12 +227,12 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
-	h.inner.Trial = s.trial.running && endsOwnTrial[a.spec]
+	h.inner.Trial = s.trial.endsBeforeChange(a.spec)
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.spec, counting.now())
 	changed := a.write && s.space.Journal.Changes > changes
 	h.changed = h.changed || changed
-	if h.changed && s.trial.running {
+	if h.changed && s.trial.running && s.trial.purpose != forRefusal {
 		h.needLog()
 	}
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {

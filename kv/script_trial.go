@@ -6,7 +6,6 @@ import (
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
-	"diskv/shard"
 )
 
 // Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
@@ -25,8 +24,6 @@ type trial struct {
 	atReplica bool // see [Store.TryAsReplica]
 	result    dryRun
 	refusals  earlyRefusals
-
-	mutesMessages bool // the run goes on behind a PUBLISH, which counts as no effect
 
 	// The side effects that wait. Those on the tally are in [counting.deferred].
 	holding  bool
@@ -139,20 +136,29 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 		return true
 	}
 	t := &storeOf(h.outer).trial
+	if t.purpose == forRefusal {
+		return h.screenToEnd(a, refusal)
+	}
 	refusedEarly := t.refusals.take(refusal)
 	switch {
 	case refusal == errLowDisk || refusedEarly: // the log would have the same stamp, or the same limit
 		return true
-	case t.mutesMessages && a.spec.Flags&PubSub != 0 && a.write && refusal == "":
-		return true
 	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
 		return h.needLog()
-	case a.spec.Name == "time" && t.purpose == forRefusal:
-		return true
 	case a.spec.Name == "time" && t.refusals.on:
 		t.refusals.readTime = true
 		return true
 	case differsInLog(a.spec):
+		return h.needLog()
+	}
+	return true
+}
+
+// screenToEnd is screen for a run whose reply nobody gets. It ends only before a write that it cannot roll back, or a count of subscribers.
+func (h *scriptHost) screenToEnd(a *admission, refusal string) (goesOn bool) {
+	lasts := a.write && !rollsBack(a.spec)
+	countsSubscribers := a.spec.Flags&command.ByLog != 0 && a.spec.Name != "time"
+	if refusal == "" && (lasts || countsSubscribers) {
 		return h.needLog()
 	}
 	return true
@@ -175,19 +181,7 @@ func specsOf(names ...string) map[*Spec]bool {
 
 // mayRunDry reports whether a write of the script may run in a dry run, which ends if it changes anything.
 func (h *scriptHost) mayRunDry(spec *Spec, args [][]byte) bool {
-	if storeOf(h.outer).trial.purpose == forRefusal { // a present key may have changed when the log runs the script
-		return isOftenIdle(&h.inner, spec, args) && !endsOwnTrial[spec] && lacksFirstKey(&h.inner, spec, args)
-	}
 	return h.outer.TriesOnLowDisk() && undoableWrites[spec] || isOftenIdle(&h.inner, spec, args)
-}
-
-// lacksFirstKey reports whether the first key of a write is absent. An expired key counts as present, because the write removes it.
-func lacksFirstKey(c *command.Call, spec *Spec, args [][]byte) bool {
-	for i := range command.KeyPositions(spec, args) {
-		_, present := c.DB.Get(shard.Of(args[i]), args[i])
-		return !present
-	}
-	return true
 }
 
 // screenOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
@@ -206,7 +200,7 @@ func (h *scriptHost) screenOutcome(a *admission, reply []byte, changed bool) {
 // endScreening makes the last checks of a run that has begun after some work of its command, and tells the observer.
 func (h *scriptHost) endScreening(workBefore int) {
 	c, s := h.outer, storeOf(h.outer)
-	if !h.screens || c.Budget.Missing() != nil {
+	if !h.screens || c.Budget.Missing() != nil || s.trial.purpose == forRefusal {
 		return
 	}
 	// Only the log brings an event, such as keymiss, to the subscribers of all members.
@@ -214,7 +208,7 @@ func (h *scriptHost) endScreening(workBefore int) {
 	if hasEffects || lacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
-	onlyRefuses := s.trial.purpose == forRefusal || s.trial.refusals.given || s.trial.refusals.readTime
+	onlyRefuses := s.trial.refusals.given || s.trial.refusals.readTime
 	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !onlyRefuses) {
 		observe(c.Args[1], h.neededLog)
 	}

@@ -262,7 +262,7 @@ func (s *Store) transact(c *command.Call, t *transaction) {
 			reportReads(c, &t.commands[i])
 		}
 		start := len(c.Out)
-		c.Trial = s.trial.running && endsOwnTrial[t.commands[i].spec]
+		c.Trial = s.trial.endsBeforeChange(t.commands[i].spec)
 		now = s.counting.run(c, t.commands[i].spec, now)
 		if whole && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
 			c.Budget.Abandon("ERR no key is restored, because one command has failed: " + errorText(c.Out[start:]))

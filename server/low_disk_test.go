@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/vfs"
@@ -110,7 +109,7 @@ func TestWritesThatChangeNothingTakeNoSlotsOfALowDisk(t *testing.T) {
 	})
 }
 
-func TestPollsOfPendingEntriesAndMessagesDoNotFillALowDisk(t *testing.T) {
+func TestPollsOfPendingEntriesDoNotFillALowDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := startLowGroup(t)
@@ -125,47 +124,24 @@ func TestPollsOfPendingEntriesAndMessagesDoNotFillALowDisk(t *testing.T) {
 		require.Less(t, number(t, c.text("INFO diskv"), "slot_commit")-before, int64(50))
 		require.Equal(t, `["1-1"]`, c.do("XCLAIM events g idle 0 1-1 JUSTID"))
 		require.Contains(t, c.do("XPENDING events g"), `"idle"`)
-
-		publish, calls := "PUBLISH news "+strings.Repeat("x", 50_000), 0
-		for calls < 200 && c.pipeline("MULTI", publish, "LREM jobs 0 x", "EXEC")[3] == "[0 0]" {
-			calls++
-		}
-		require.InDelta(t, 84, calls, 5)
-		require.Equal(t, "0", c.do(publish))
-		require.Equal(t, `[0 "a"]`, c.pipeline("MULTI", publish, "LPOP jobs", "EXEC")[3])
+		require.Equal(t, `[0 "a"]`, c.pipeline("MULTI", "PUBLISH news x", "LPOP jobs", "EXEC")[3])
 	})
 }
 
-func TestAClientThatCirclesIsRefusedWhileWorkersDrain(t *testing.T) {
+func TestWorkersThatBorrowATokenDrainWhileTheLogTakesALowDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
+		const jobs = 100
 		g := startLowGroup(t)
-		leader := g.dialLeader()
-		long := strings.Repeat("x", 20_000)
-		ring, reread := "ring"+long, "XREADGROUP GROUP g "+long+" STREAMS events 0"
-		leader.pipeline("RPUSH jobs a b c", "RPUSH "+ring+" a b", "XGROUP CREATE events g $ MKSTREAM", "XADD events 1-1 f v", "XADD events 2-1 f v",
-			"XREADGROUP GROUP g "+long+" STREAMS events >")
+		c := g.dialLeader()
+		free := "free" + strings.Repeat("x", 20_000)
+		c.pipeline("RPUSH jobs"+strings.Repeat(" job", jobs), "RPUSH "+free+" token")
 		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
-		for i, line := range []string{"BRPOPLPUSH " + ring + " " + ring + " 1", "RPOPLPUSH " + ring + " " + ring, reread} {
-			c := g.dial(i)
-			g.free.Store(lowFree())
-			time.Sleep(3 * time.Second) // for the reports of all members
-			c.do(line)
-			g.free.Store(16<<20 + 6<<20) // the first part is for deletions
-			time.Sleep(3 * time.Second)
-			for calls := 0; !strings.HasPrefix(c.do(line), "-MISCONF "); calls++ {
-				require.Less(t, calls, 220, "member %d", i)
-				time.Sleep(20 * time.Millisecond)
-			}
-			before := number(t, leader.text("INFO diskv"), "slot_commit")
-			for range 30 {
-				require.Contains(t, c.do(line), "writes that free nothing", "member %d", i)
-			}
-			require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(10), "member %d", i)
-			job := string(rune('a' + i))
-			require.Equal(t, []string{`"` + job + `"`, "1"}, c.pipeline("LMOVE jobs active LEFT LEFT", "LREM active 0 "+job))
+		for done := range jobs {
+			require.Equal(t, []string{`"token"`, `"job"`, `"token"`}, c.pipeline("RPOPLPUSH "+free+" busy", "LPOP jobs", "RPOPLPUSH busy "+free), done)
+			g.free.Store(16<<20 + 6<<20 - int64(done)*45_000) // the first part is for deletions
+			time.Sleep(200 * time.Millisecond)
 		}
-		require.Contains(t, g.dial(2).pipeline("XACK events g 1-1", reread)[1], "2-1", "progress gives the waste back")
 	})
 }
 
@@ -192,21 +168,20 @@ func TestIdleOperationsOfASessionHaveAShareOfALowDisk(t *testing.T) {
 	})
 }
 
-func TestAStubbornProducerIsBarredUntilSpaceIsFree(t *testing.T) {
+func TestAStubbornProducerTakesNoSlotsOfALowDisk(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		g := startLowGroup(t)
-		c := g.dial(0)
+		c, leader := g.dial(0), g.dialLeader()
 		require.Equal(t, "3", c.do("RPUSH jobs a b c"))
 		produce := "EVAL redis.call('EXPIRE','jobs',999);return(redis.call('RPUSH','jobs',ARGV[1])) 0 " + strings.Repeat("x", 50_000)
 		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
-		require.Eventually(t, func() bool {
-			reply := c.do(produce)
-			assert.Regexp(t, "^-MISCONF ", reply)
-			return strings.Contains(reply, "used up their share")
-		}, patience, 10*time.Millisecond)
 		for i := range g.nodes {
-			require.Regexp(t, "^-MISCONF ", g.dial(i).do(produce))
+			producer, before := g.dial(i), number(t, leader.text("INFO diskv"), "slot_commit")
+			for range 30 {
+				require.Regexp(t, "^-MISCONF ", producer.do(produce))
+			}
+			require.Less(t, number(t, leader.text("INFO diskv"), "slot_commit")-before, int64(10), "member %d", i)
 			require.Equal(t, fmt.Sprintf(`"%c"`, 'a'+i), g.dial(i).do("EVAL "+anyCall+" 0 LPOP jobs"))
 		}
 		g.setFree(t, 1<<40, "SET k v", "OK")

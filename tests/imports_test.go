@@ -65,7 +65,6 @@ var arrows = map[string][]string{
 	"kv/internal/image":     {"kv/internal/command", "kv/internal/keyspace", "kv/internal/setup", "shard", "kv/internal/paged", "internal/state"},
 	"kv/internal/probe":     {"kv/internal/command", "kv/internal/work"},
 	"kv/internal/deletions": {"internal/state"},
-	"kv/internal/lowdisk":   {},
 	"kv/internal/setup":     {"shard"},
 	"kv/internal/work":      {"kv/internal/paged", "internal/data"},
 	"kv/internal/geo":       {"internal/redis"},

@@ -67,7 +67,6 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 func (d *Dispatcher) Measured(free, least int64) {
 	d.space.measured(free, least)
 	if d.store != nil {
-		d.store.ForgetScreened()
 		d.rewrites.measured(d.freeForRewrites(free), least, d.space.left().ForWrites, d.store.Values())
 	}
 }

@@ -20,12 +20,6 @@ func (d *Dispatcher) Judge(w diskspace.Write) (_ diskspace.Verdict, refusal stri
 			return diskspace.Wait, ""
 		}
 	}
-	switch refusal := d.refuseCircling(w.Command); {
-	case refusal != "" && w.IsBehind: // the earlier writes may make progress
-		return diskspace.Wait, ""
-	case refusal != "":
-		return diskspace.Refuse, refusal
-	}
 	if w.IsPatient {
 		if waits := d.Paces(w.Command, w.RunsScript); waits {
 			return diskspace.Wait, ""
@@ -47,16 +41,7 @@ func (d *Dispatcher) Judge(w diskspace.Write) (_ diskspace.Verdict, refusal stri
 	return diskspace.Refuse, refusal
 }
 
-// refuseCircling is [kv.Store.RefuseCircling] for such a write.
-func (d *Dispatcher) refuseCircling(command []byte) (refusal string) {
-	if !d.examinesIdle(command) {
-		return ""
-	}
-	now, _ := d.replica.LeaderTime()
-	return d.store.RefuseCircling(command, now, d.space.left())
-}
-
-// examinesIdle reports whether the rules for writes that change or free nothing apply to one. A nearly full disk has stricter rules.
+// examinesIdle reports whether the rules for writes that change nothing apply to one. A nearly full disk has stricter rules.
 func (d *Dispatcher) examinesIdle(command []byte) bool {
 	return d.NoRoom != "" && d.hasStore() && int64(len(command)) <= d.space.left().ForWrites
 }

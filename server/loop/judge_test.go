@@ -31,12 +31,11 @@ func TestOneVerdictDecidesOnAWriteOfALowDisk(t *testing.T) {
 	for range 4 {
 		require.Equal(t, diskspace.Try, judge(idle, diskspace.Write{MayTry: true}))
 		require.Equal(t, diskspace.Wait, judge(idle, diskspace.Write{IsBehind: true}))
-		require.Equal(t, diskspace.Log, judge(idle, diskspace.Write{}), "only this verdict counts as waste")
+		require.Equal(t, diskspace.Log, judge(idle, diskspace.Write{}), "only this verdict counts")
 	}
 	require.Equal(t, diskspace.Refuse, judge(idle, diskspace.Write{}))
 	require.Equal(t, diskspace.Try, judge(idle, diskspace.Write{MayTry: true}))
 	require.Equal(t, diskspace.Log, judge("LREM jobs 0 a", diskspace.Write{}), "it drains the queue")
-	require.Equal(t, diskspace.Log, judge("HDEL absent f", diskspace.Write{}), "another source")
 
 	m.Measured(1<<29, 1<<30) // the writes above have reached the disk
 	m.Measured(1<<20, 1<<25)

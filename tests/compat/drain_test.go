@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/process"
@@ -21,13 +22,29 @@ const drainedJobs = 200
 type drainedQueue struct {
 	fill func(t *testing.T, addr string)
 	work func(t *testing.T, addr, file string)
+	// producer is a program that retries a further job, and writes its last error to a file. A queue may have none.
+	producer []string
 }
 
 var drainedQueues = map[string]drainedQueue{
-	"sidekiq": {filler("ruby", "ruby/drain.rb"), drainer("sidekiq", "-r", "./ruby/drain.rb")},
-	"celery":  {filler("/usr/bin/python3", "python/drain.py"), drainer("/usr/bin/python3", "python/drain.py")},
-	"bullmq":  {filler("node", "node/drain.mjs"), drainer("node", "node/drain.mjs")},
-	"streams": {fillStream, drainStream},
+	"sidekiq": {filler("ruby", "ruby/drain.rb"), drainer("sidekiq", "-r", "./ruby/drain.rb"), []string{"ruby", "ruby/drain.rb"}},
+	"celery":  {filler("/usr/bin/python3", "python/drain.py"), drainer("/usr/bin/python3", "python/drain.py"), []string{"/usr/bin/python3", "python/drain.py"}},
+	"bullmq":  {filler("node", "node/drain.mjs"), drainer("node", "node/drain.mjs"), []string{"node", "node/drain.mjs"}},
+	"streams": {fillStream, drainStream, nil},
+}
+
+// startProducer waits until the producer of the queue has got an error. It retries until the end of the test.
+func (q drainedQueue) startProducer(t *testing.T, addr string) {
+	t.Helper()
+	if q.producer == nil {
+		return
+	}
+	file := filepath.Join(t.TempDir(), "refused")
+	worker("env", append([]string{"REFUSED=" + file}, q.producer...)...)(t, addr, "")
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		text, _ := os.ReadFile(file)
+		assert.Regexp(c, "min-free-bytes|maxmemory", string(text))
+	}, patience, 10*time.Millisecond)
 }
 
 func filler(interpreter, script string) func(*testing.T, string) {
@@ -69,7 +86,7 @@ func drainStream(t *testing.T, addr, file string) {
 	require.NoError(t, os.WriteFile(file, done, 0o600))
 }
 
-// The workers start only after the shortage has begun, so the group has none of their scripts.
+// The workers start only after the shortage has begun, so the group has none of their scripts. Producers retry meanwhile.
 func TestWorkersDrainAGroupThatRefusesWrites(t *testing.T) {
 	for code, begin := range map[string]func(t *testing.T, g *process.Group){"OOM": fillMemory, "MISCONF": lowerDisks} {
 		t.Run(code, func(t *testing.T) {
@@ -92,6 +109,7 @@ func TestWorkersDrainAGroupThatRefusesWrites(t *testing.T) {
 						text, _ := os.ReadFile(file)
 						return strings.Fields(string(text))
 					}
+					queue.startProducer(t, addr)
 					queue.work(t, addr, file)
 					require.Eventually(t, func() bool { return len(done()) >= drainedJobs }, patience, 10*time.Millisecond)
 					require.ElementsMatch(t, keysOf("", drainedJobs), done())

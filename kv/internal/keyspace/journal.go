@@ -48,9 +48,6 @@ type Journal struct {
 	Gained        int   // the elements that those types have gained, minus the lost ones
 	Trimmed       bool  // a list has lost elements that no client has received
 	LostRange     bool  // LTRIM, XTRIM or ZREMRANGEBY… has changed a collection
-	Delivered     bool  // a consumer group has got new entries
-	Acknowledged  bool  // it has acknowledged some
-	Rewound       bool  // XGROUP SETID or FORCE may let it do either again
 	Renamed       int64 // the bytes of the items that have got other names
 	Acts          Act   // on any keys
 
@@ -278,9 +275,6 @@ func (s *Space) ForgetChanges() {
 	j.Acts = 0
 	j.LostRange = false
 	j.Trimmed = false
-	j.Delivered = false
-	j.Acknowledged = false
-	j.Rewound = false
 	j.Unlisted = 0
 	j.Named = 0
 	j.Gained = 0

@@ -260,7 +260,6 @@ func xgroupSetID(c *command.Call) {
 	}
 	moved.Last, ok = g.groupPosition(idOrExtreme)
 	if ok {
-		c.Space.Journal.Rewound = true
 		g.putRow(moved.Row())
 		g.Save()
 		c.Notify(command.EventsOf(keyspace.TypeStream), "xgroup-setid", g.Key) // even without a change

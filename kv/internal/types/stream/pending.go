@@ -44,9 +44,6 @@ func xack(c *command.Call) {
 	}
 	g.removeRows(pending)
 	g.removeRows(owned)
-	if acknowledged > 0 {
-		c.Space.Journal.Acknowledged = true
-	}
 	g.noteWork()
 	g.Save()
 	c.Number(acknowledged)
@@ -180,7 +177,6 @@ func (k *claim) take(p stream.Pending, pending bool) {
 		return
 	case !pending:
 		p.Deliveries = 1
-		k.C.Space.Journal.Rewound = true
 	case !bytes.Equal(p.Consumer, k.consumer):
 		k.removeRow(k.ownedRow(p).Key)
 	}

@@ -209,9 +209,6 @@ func (g *consumerGroup) deliver(entries rowRange, r *command.StreamRead) {
 		}
 	}
 	g.putRow(g.Row())
-	if g.Last != before {
-		c.Space.Journal.Delivered = true
-	}
 	if r.NoAck {
 		return
 	}

@@ -220,7 +220,6 @@ func xackDel(c *command.Call) {
 		if !g.acknowledge(id) {
 			return entryAbsent
 		}
-		c.Space.Journal.Acknowledged = true
 		return max(g.deleteEntry(id, policy, groups), entryDeleted) // also if the entry had gone before
 	})
 }

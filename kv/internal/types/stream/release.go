@@ -78,9 +78,6 @@ func xnack(c *command.Call) {
 		if _, exists := g.entry(ids[i]); !pending && (!o.force || !exists) {
 			continue
 		}
-		if !pending {
-			c.Space.Journal.Rewound = true
-		}
 		after := stream.Pending{ID: ids[i], Deliveries: before.Deliveries}
 		if o.retries >= 0 {
 			after.Deliveries = o.retries
