@@ -76,8 +76,12 @@ func newTransport() (*http.Transport, error) {
 		if err != nil {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 		}
+		pem, err = input.PEM(pem)
+		if err != nil {
+			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s: %w", path, err)
+		}
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(input.PEM(pem)) {
+		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s holds no certificate: name a PEM file", path)
 		}
 	}

@@ -38,7 +38,11 @@ func NewKey() ([]byte, error) {
 }
 
 func parseKey(keyPEM []byte) (crypto.Signer, error) {
-	block, _ := pem.Decode(input.PEM(keyPEM))
+	keyPEM, err := input.PEM(keyPEM)
+	if err != nil {
+		return nil, err
+	}
+	block, _ := pem.Decode(keyPEM)
 	if block == nil {
 		return nil, errors.New("no private key in PEM format")
 	}
@@ -70,7 +74,15 @@ func SelfSign(name string, keyPEM []byte, until time.Time) ([]byte, error) {
 
 // ParseAuthority returns the CA with this certificate and key, if it can issue certificates now.
 func ParseAuthority(certPEM, keyPEM []byte) (Authority, error) {
-	pair, err := tls.X509KeyPair(input.PEM(certPEM), input.PEM(keyPEM))
+	certPEM, err := input.PEM(certPEM)
+	if err != nil {
+		return Authority{}, fmt.Errorf("the certificate: %w", err)
+	}
+	keyPEM, err = input.PEM(keyPEM)
+	if err != nil {
+		return Authority{}, fmt.Errorf("the key: %w", err)
+	}
+	pair, err := tls.X509KeyPair(certPEM, keyPEM)
 	switch {
 	case err != nil:
 		return Authority{}, err

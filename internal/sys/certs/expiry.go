@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/sys/input"
 )
 
 // A certificate expires soon in the last fifth of its life, but at most for three weeks. Automatic
@@ -42,7 +41,7 @@ func lifetimesOf(config *tls.Config, c contents) (all []lifetime) {
 			}
 		}
 	}
-	for block, rest := pem.Decode(input.PEM([]byte(c.ca))); block != nil && top != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode([]byte(c.ca)); block != nil && top != nil; block, rest = pem.Decode(rest) {
 		cert, err := x509.ParseCertificate(block.Bytes)
 		if err == nil && top.CheckSignatureFrom(cert) == nil && (authority == nil || cert.NotAfter.After(authority.NotAfter)) {
 			authority = cert

@@ -33,6 +33,10 @@ func (f Files) read() (contents, error) {
 		if err != nil {
 			problems.Add(fmt.Errorf("%s: %w", flag, err))
 		}
+		b, err = input.PEM(b)
+		if err != nil {
+			problems.Add(fmt.Errorf("%s %s: %w", flag, path, err))
+		}
 		return string(b)
 	}
 	c := contents{read("--tls-cert-file", f.Cert), read("--tls-key-file", f.Key), read("--tls-ca-file", f.CA)}
@@ -44,7 +48,7 @@ func (f Files) read() (contents, error) {
 func (f Files) parse(c contents) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, SessionTicketsDisabled: true}
 	if f.Cert != "" || f.Key != "" {
-		pair, err := tls.X509KeyPair(input.PEM([]byte(c.cert)), input.PEM([]byte(c.key)))
+		pair, err := tls.X509KeyPair([]byte(c.cert), []byte(c.key))
 		if err != nil {
 			return nil, cmp.Or(fault("--tls-cert-file", f.Cert, c.cert), fault("--tls-key-file", f.Key, c.key),
 				fmt.Errorf("--tls-cert-file %q and --tls-key-file %q: %w", f.Cert, f.Key, err))
@@ -54,7 +58,7 @@ func (f Files) parse(c contents) (*tls.Config, error) {
 	if f.CA != "" {
 		config.RootCAs = x509.NewCertPool()
 		config.ClientCAs = config.RootCAs
-		if !config.RootCAs.AppendCertsFromPEM(input.PEM([]byte(c.ca))) {
+		if !config.RootCAs.AppendCertsFromPEM([]byte(c.ca)) {
 			return nil, cmp.Or(fault("--tls-ca-file", f.CA, c.ca), errors.New("--tls-ca-file "+f.CA+": no certificate in PEM format"))
 		}
 	}

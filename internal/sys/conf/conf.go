@@ -4,7 +4,7 @@
 // A line has a name in any letter case, and values. "..." takes escapes such as \n and \x41, and '...'
 // only \'. A # begins a comment at the start of a line, or between blanks after a value. An include
 // takes a path or a pattern. A relative one starts at dir or the current directory, and then at the
-// including file. The file may be UTF-8 or UTF-16, with a byte order mark and any line ends.
+// including file. The file may be UTF-8, or UTF-16 with a byte order mark, and have any line ends.
 package conf
 
 import (

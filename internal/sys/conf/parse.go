@@ -30,8 +30,12 @@ func ParseUsers(file, content string) ([]Directive, error) {
 }
 
 func parse(file, content string, bare bool) (all []Directive, _ error) {
+	lines, err := input.Lines(content)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
 	var problems Problems
-	for i, line := range input.Lines(content) {
+	for i, line := range lines {
 		d := Directive{File: file, Line: i + 1}
 		if strings.ContainsRune(line, 0) {
 			return nil, d.Errorf("this is no text file: save it as UTF-8")

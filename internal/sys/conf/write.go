@@ -30,7 +30,7 @@ func Rewrite(path string, changes []Change, respell func(Directive) []string) er
 	if err != nil {
 		return err
 	}
-	lines := input.Lines(content)
+	lines, _ := input.Lines(content) // Parse has read them
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
 	}

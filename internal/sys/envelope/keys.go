@@ -116,7 +116,11 @@ func NewKey() (file []byte, public PublicKeys, err error) {
 
 // ParsePrivateKeys reads the content of a key file. Its errors never repeat the content.
 func ParsePrivateKeys(content []byte) (keys PrivateKeys, _ error) {
-	for i, line := range input.Lines(string(content)) {
+	lines, err := input.Lines(string(content))
+	if err != nil {
+		return nil, err
+	}
+	for i, line := range lines {
 		switch {
 		case line == "" || line[0] == '#':
 			continue

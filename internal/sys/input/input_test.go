@@ -21,12 +21,10 @@ func wide(order binary.ByteOrder, text string) string {
 // saved returns the ways in which editors and shells save a text of whole lines.
 func saved(text string) map[string]string {
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
-	utf32, _ := binary.Append(nil, binary.LittleEndian, []rune(byteOrderMark+text))
 	return map[string]string{
 		"plain": text, "no last line end": strings.TrimSuffix(text, "\n"), "CRLF": windows, "CR": strings.ReplaceAll(text, "\n", "\r"),
-		"mark": byteOrderMark + windows, "Ctrl-Z": windows + "\x1a", "UTF-32": string(utf32),
+		"mark": byteOrderMark + windows, "Ctrl-Z": windows + "\x1a",
 		"UTF-16": wide(binary.LittleEndian, byteOrderMark+windows), "UTF-16 BE": wide(binary.BigEndian, byteOrderMark+text),
-		"UTF-16 without a mark": wide(binary.LittleEndian, text), "UTF-16 BE without a mark": wide(binary.BigEndian, text),
 		"blanks": " " + strings.ReplaceAll(text, "\n", " \u00a0\n\t"), "empty lines": "\n" + strings.ReplaceAll(text, "\n", "\n\n"),
 		"comments": "# keep this private\n#\n" + text + "  # end\n", "comment in Latin-1": "# f\xfcr alle\n" + text,
 	}
@@ -54,6 +52,24 @@ func TestSecretAsSaved(t *testing.T) {
 		}
 	}
 	require.Equal(t, Secret{Source: "V", Meant: "word", Literal: "word\n"}, SecretOfVariable("V", "word\n", 1))
+}
+
+// The bytes of such a file look like a random secret, so without the refusal it would give another password than its text.
+func TestOtherWideEncodingsAreRefused(t *testing.T) {
+	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
+		contents := []string{wide(order, "word"), wide(order, "pässword\r\n"), wide(order, byteOrderMark+"word") + "\n"}
+		for _, text := range []string{"pässword\n", byteOrderMark + "word\n", byteOrderMark + "🔑🔑"} {
+			utf32, _ := binary.Append(nil, order, []rune(text))
+			contents = append(contents, string(utf32))
+		}
+		for _, content := range contents {
+			secret := SecretOfFile("f", content, 1)
+			require.ErrorContains(t, secret.Err, "save it as UTF-8", "%q", content)
+			require.Empty(t, secret.Meant)
+			_, err := PEM([]byte(content))
+			require.ErrorContains(t, err, "save it as UTF-8", "%q", content)
+		}
+	}
 }
 
 func TestSecretValues(t *testing.T) {
@@ -84,20 +100,22 @@ func TestPEMAsSaved(t *testing.T) {
 	first, second := &pem.Block{Type: "CERTIFICATE", Bytes: make([]byte, 200)}, &pem.Block{Type: "PRIVATE KEY", Bytes: []byte("key")}
 	a, b := string(pem.EncodeToMemory(first)), string(pem.EncodeToMemory(second))
 	forms := saved(a + b)
-	forms["concatenated"] = strings.TrimSpace(a) + b
-	forms["two marks"] = byteOrderMark + strings.TrimSpace(a) + byteOrderMark + b
-	forms["one line"] = strings.ReplaceAll(a+b, "\n", " ")
-	forms["JSON"] = `"` + strings.ReplaceAll(a+b, "\n", `\n`) + `"`
-	forms["quoted"] = `"` + a + b + `"`
+	forms["two marks"] = byteOrderMark + a + byteOrderMark + b
 	forms["distrusted"] = "# " + strings.ReplaceAll(b, "\n", " ") + "\n#" + b + a + b
 	for name, content := range forms {
-		require.NoError(t, CheckPEM([]byte(content)), name)
+		text, err := PEM([]byte(content))
+		require.NoError(t, err, name)
+		require.NoError(t, CheckPEM(text), name)
 		var got string
-		for block, rest := pem.Decode(PEM([]byte(content))); block != nil; block, rest = pem.Decode(rest) {
+		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 			got += string(pem.EncodeToMemory(block))
 		}
 		require.Equal(t, a+b, got, name)
 	}
+	check(t, func(content string) ([]byte, error) { return PEM([]byte(content)) }, nil, map[string]string{
+		strings.TrimSpace(a) + b: "line 7 has other text", a + strings.ReplaceAll(b, "\n", " "): "line 8 has other text",
+		strings.ReplaceAll(a, "\n", `\n`): "line 1 has other text", `"` + a + `"`: "line 1 has other text",
+	})
 	for content, cause := range map[string]string{
 		"\x30\x82\x01": "convert DER", a + a[:100] + "\n" + b: "block 2 is damaged", strings.ReplaceAll(b, "PRIVATE", "ENCRYPTED PRIVATE"): "encrypted",
 	} {
@@ -181,7 +199,8 @@ func FuzzInput(f *testing.F) {
 		_, _ = Time(typed, time.Unix(0, 0))
 		_, _ = Location(typed)
 		_, _ = Addresses(typed)
-		_ = CheckPEM([]byte(typed))
+		text, _ := PEM([]byte(typed))
+		_ = CheckPEM(text)
 		s := SecretOfFile("f", typed, 2)
 		require.NotEqual(t, s.Err != nil, s.Meant != "", "a secret has a value or a cause")
 		if d, err := time.ParseDuration(typed); err == nil {

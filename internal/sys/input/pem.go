@@ -8,31 +8,31 @@ import (
 	"strings"
 )
 
-// flatBlock matches a block on one line, as forms and variables leave it.
-var flatBlock = regexp.MustCompile(`(-----BEGIN [A-Z0-9 ]+-----)([^-]+)(-----END [A-Z0-9 ]+-----)`)
+var (
+	// boundary matches the first or the last line of a block, unless it is in a comment.
+	boundary      = regexp.MustCompile(`^([^#].*)?-----(BEGIN|END) `)
+	wholeBoundary = regexp.MustCompile(`^-----(BEGIN|END) [^-]+-----$`)
+)
 
-// debris removes the mark of a second file, and the line ends that JSON has escaped.
-var debris = strings.NewReplacer(byteOrderMark, "", `\r`, "", `\n`, " ")
-
-// PEM returns the content of a PEM file in the form that encoding/pem reads. It mends the
-// encoding, line ends, indentation, and the seams of concatenated files.
-func PEM(content []byte) []byte {
-	var out strings.Builder
-	for _, line := range lines(Clean(decode(string(content)))) {
-		if strings.HasPrefix(line, "#") {
-			continue // an authority in a comment must stay distrusted
-		}
-		line = debris.Replace(Clean(line))
-		line = strings.ReplaceAll(flatBlock.ReplaceAllString(line, "\n$1\n$2\n$3\n"), "----------BEGIN", "-----\n-----BEGIN")
-		out.WriteString(line + "\n")
+// PEM returns the text of a PEM file for encoding/pem. It refuses a block that shares a line with other text,
+// which that package would skip silently.
+func PEM(content []byte) ([]byte, error) {
+	all, err := Lines(string(content))
+	if err != nil {
+		return nil, err
 	}
-	return []byte(out.String())
+	for i, line := range all {
+		if boundary.MatchString(line) && !wholeBoundary.MatchString(line) {
+			return nil, fmt.Errorf("line %d has other text beside -----BEGIN or -----END: give each of them a line of its own, without quotes or \\n", i+1)
+		}
+	}
+	return []byte(strings.Join(all, "\n")), nil
 }
 
-// CheckPEM returns the first fault in the content of a PEM file. The standard library skips
+// CheckPEM returns the first fault in a result of [PEM]. The standard library skips
 // damaged blocks silently.
-func CheckPEM(content []byte) error {
-	blocks := strings.Split("\n"+string(PEM(content)), "\n-----BEGIN ")[1:]
+func CheckPEM(text []byte) error {
+	blocks := strings.Split("\n"+string(text), "\n-----BEGIN ")[1:]
 	if len(blocks) == 0 {
 		return errors.New("no line begins with -----BEGIN: convert DER or PKCS #12 to PEM with openssl")
 	}

@@ -34,14 +34,13 @@ func SecretOfVariable(name, content string, most int) Secret {
 func newSecret(source, content, literal string, most int) Secret {
 	s := Secret{Source: source, Literal: literal}
 	var values []string
-	var err error
-	switch text := decode(content); {
+	text, err := decode(content)
+	switch {
+	case err != nil:
 	case !strings.ContainsFunc(text, isControl):
 		values, err = secretValues(text, most)
 	case utf8.ValidString(text):
 		err = errors.New("has a control character, such as a colour code or a zero byte: remove it")
-	case strings.HasPrefix(text, "\xff\xfe") || strings.HasPrefix(text, "\xfe\xff"):
-		err = errors.New("begins as UTF-16, but continues otherwise: save it as UTF-8")
 	default:
 		values = []string{literal} // random bytes, of which each one counts
 	}

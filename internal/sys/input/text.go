@@ -8,13 +8,15 @@
 package input
 
 import (
-	"encoding/binary"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	utf "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 const byteOrderMark = "\ufeff"
@@ -62,41 +64,18 @@ func Word(s string) (string, error) {
 
 var errControl = errors.New("has a control character: remove it")
 
-// encodings lists the wide encodings. The mark of UTF-32 begins like that of UTF-16, so it
-// comes first.
-var encodings = []struct {
-	mark  string
-	width int
-	order binary.ByteOrder
-}{
-	{"\xff\xfe\x00\x00", 4, binary.LittleEndian},
-	{"\x00\x00\xfe\xff", 4, binary.BigEndian},
-	{"\xff\xfe", 2, binary.LittleEndian},
-	{"\xfe\xff", 2, binary.BigEndian},
-}
-
-// decode converts UTF-16 and UTF-32 to UTF-8, and returns other content unchanged. Without a
-// byte order mark, it recognises them only if all characters are Latin-1.
-func decode(content string) string {
-	for _, e := range encodings {
-		if len(content)%e.width != 0 {
-			continue
-		}
-		var runes []rune
-		var units []uint16
-		for b := []byte(content); len(b) > 0; b = b[e.width:] {
-			if e.width == 4 {
-				runes = append(runes, rune(e.order.Uint32(b)))
-			} else {
-				units = append(units, e.order.Uint16(b))
-			}
-		}
-		text := string(append(runes, utf16.Decode(units)...))
-		if strings.HasPrefix(content, e.mark) || !strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxLatin1 }) {
-			return text
-		}
+// decode converts UTF-16 with a byte order mark to UTF-8, and drops the mark. Other bytes stay as they are, because
+// a secret may be random. So it must refuse the other wide encodings, or their text would pass for such a secret.
+func decode(content string) (string, error) {
+	isUTF32 := strings.HasPrefix(content, "\xff\xfe\x00\x00") || strings.HasPrefix(content, "\x00\x00\xfe\xff")
+	text, _, err := transform.String(utf.BOMOverride(transform.Nop), content)
+	switch {
+	case isUTF32 || text != "" && 2*strings.Count(text, "\x00") >= len(text):
+		return "", errors.New("has the zero bytes of UTF-32, or of UTF-16 without a byte order mark: save it as UTF-8")
+	case err != nil || strings.Count(text, "\ufffd") > strings.Count(content, "\ufffd"):
+		return "", errors.New("begins as UTF-16, but continues otherwise: save it as UTF-8")
 	}
-	return content
+	return text, nil
 }
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
@@ -114,4 +93,10 @@ func lines(text string) []string {
 var comment = regexp.MustCompile(`[ \t]#([ \t]|$|[^0-9/][^/]*$)`)
 
 // Lines returns the lines of a text file in UTF-8, without the blanks around them.
-func Lines(content string) []string { return lines(decode(content)) }
+func Lines(content string) ([]string, error) {
+	text, err := decode(content)
+	if err != nil {
+		return nil, fmt.Errorf("the file %w", err)
+	}
+	return lines(text), nil
+}
