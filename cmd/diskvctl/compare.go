@@ -86,12 +86,8 @@ Exit status: 0 equal, 7 different, 8 no difference, but some keys never stopped 
 	return cmd
 }
 
-// remoteAddress reads a URL, or addresses for which the common flags hold.
+// remoteAddress reads addresses for which the common flags hold.
 func (a *app) remoteAddress(text string) (address remote.Address, err error) {
-	text = input.Clean(text)
-	if remote.IsURL(text) {
-		return remote.ParseURL(text)
-	}
 	text, err = input.Addresses(text)
 	if err != nil {
 		return address, err
@@ -108,17 +104,24 @@ func (a *app) remoteAddress(text string) (address remote.Address, err error) {
 	return address, err
 }
 
-// locate is [app.remoteAddress] for an argument with a name. It asks the Sentinels of a URL for their master.
+// locate reads an argument with a name, which is a URL or a list of addresses. It asks the Sentinels of a URL for their master.
 func (a *app) locate(ctx context.Context, name, text string) (remote.Address, error) {
 	text = input.Clean(text)
-	if !migrate.NamesSentinels(text) {
+	if !remote.IsURL(text) {
 		address, err := a.remoteAddress(text)
 		if err != nil || len(address.Hosts) == 0 {
 			return address, cli.Usage("%s: %w", name, cmp.Or(err, errors.New("the address is empty")))
 		}
 		return address, nil
 	}
-	source, err := migrate.ParseURL(text)
+	u, err := remote.ParseURL(text)
+	if err != nil {
+		return remote.Address{}, cli.Usage("%s: %w", name, err)
+	}
+	if u.Master == "" {
+		return u.Address, nil
+	}
+	source, err := migrate.SourceAt(u)
 	if err != nil {
 		return remote.Address{}, cli.Usage("%s: %w", name, err)
 	}

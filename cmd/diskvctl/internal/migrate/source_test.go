@@ -14,10 +14,11 @@ func TestParseURL(t *testing.T) {
 	login := func(user, password string) Login { return Login{User: user, Password: password} }
 	encrypted := Login{TLS: true}
 	for text, want := range map[string]Source{
-		"redis://a":                            {Hosts: []string{"a:6379"}},
-		"redis://u:p@/?@a:1/0":                 {Hosts: []string{"a:1"}, Login: login("u", "p@/?")},
-		"redis+sentinel://:p@a,[::1],b:1/shop": {Hosts: []string{"a:26379", "[::1]:26379", "b:1"}, Master: "shop", Login: login("", "p")},
-		"rediss+sentinel://a/shop/0":           {Hosts: []string{"a:26379"}, Master: "shop", Login: encrypted, SentinelLogin: encrypted},
+		"redis://a":                                      {Hosts: []string{"a:6379"}},
+		"redis://u:p@/?@a:1/0":                           {Hosts: []string{"a:1"}, Login: login("u", "p@/?")},
+		"redis+sentinel://:p@a,[::1],b:1/shop":           {Hosts: []string{"a:26379", "[::1]:26379", "b:1"}, Master: "shop", Login: login("", "p")},
+		"redis+sentinel://a/shop?sentinel-user=joe@corp": {Hosts: []string{"a:26379"}, Master: "shop", SentinelLogin: login("joe@corp", "")},
+		"rediss+sentinel://a/shop/0":                     {Hosts: []string{"a:26379"}, Master: "shop", Login: encrypted, SentinelLogin: encrypted},
 		"redis+sentinel://a/shop?sentinel-user=s&sentinel-password-file=" + file: {Hosts: []string{"a:26379"}, Master: "shop", SentinelLogin: login("s", "sesame")},
 	} {
 		got, err := ParseURL(text)

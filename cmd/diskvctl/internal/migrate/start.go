@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/redis/backlog"
 	"diskv/internal/state/switchover"
 )
@@ -96,7 +97,7 @@ func requirePrimary(s *server, i info, watched bool) error {
 	}
 	n, err := s.sentinels()
 	if n > 0 {
-		return fmt.Errorf("%s has Sentinels, which would promote a replica beside diskv: name them with diskvctl migrate start %s", s.address, sentinelForm)
+		return fmt.Errorf("%s has Sentinels, which would promote a replica beside diskv: name them with diskvctl migrate start %s", s.address, remote.SentinelForm)
 	}
 	return err
 }

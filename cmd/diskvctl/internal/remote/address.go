@@ -1,11 +1,13 @@
 package remote
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
 	"net/url"
+	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -29,6 +31,17 @@ type Address struct {
 // String leaves out the login.
 func (a Address) String() string { return strings.Join(a.Hosts, ",") }
 
+// URL is the content of a URL. With a Master, the hosts are its Sentinels, and the login is that of the master.
+type URL struct {
+	Address
+	Files                          certs.Files // absolute paths, from which TLS was loaded
+	Master                         string
+	SentinelUser, SentinelPassword string
+}
+
+// SentinelForm is an example of a URL of Sentinels.
+const SentinelForm = "redis+sentinel://HOST:26379,HOST:26379/mymaster"
+
 // schemes says for each scheme whether it means TLS.
 var schemes = map[string]bool{"redis": false, "rediss": true, "valkey": false, "valkeys": true, "unix": false}
 
@@ -38,45 +51,59 @@ func IsURL(text string) bool {
 	return found && !strings.Contains(scheme, "/")
 }
 
-// ParseURL reads redis[s]://[[user]:password@]host[:port][,...][/database][?option=value&...],
-// or the same with unix:// and a path.
-// A password may contain any character, also without percent signs. No error quotes it.
-func ParseURL(text string) (Address, error) {
-	a := Address{DB: AllDatabases}
+// ParseURL reads one of these forms:
+//
+//	redis[s]://[[user]:password@]host[:port][,...][/database][?option=value&...]
+//	redis[s]+sentinel://[[user]:password@]host[:port][,...]/master[?option=value&...]
+//	unix://[[user]:password@]/path[?option=value&...]
+//
+// A password may contain any character, also without percent signs, which net/url refuses. No error quotes it.
+func ParseURL(text string) (URL, error) {
+	u := URL{DB: AllDatabases}
 	scheme, rest, _ := strings.Cut(text, "://")
-	encrypted, known := schemes[strings.ToLower(scheme)]
-	if !known {
-		return a, errors.New("a URL must begin with redis:// or rediss://")
+	scheme, watched := strings.CutSuffix(strings.ToLower(scheme), "+sentinel")
+	encrypted, known := schemes[scheme]
+	unix := scheme == "unix"
+	if !known || unix && watched {
+		return u, errors.New("a URL must begin with redis:// or rediss://")
 	}
-	if at := endOfLogin(rest, strings.EqualFold(scheme, "unix")); at >= 0 {
+	if at := endOfLogin(rest, unix); at >= 0 {
 		user, password, both := strings.Cut(rest[:at], ":")
 		if !both { // as for redis-cli
 			user, password = "", user
 		}
-		a.User, a.Password, rest = unescape(user), unescape(password), rest[at+1:]
+		u.User, u.Password, rest = unescape(user), unescape(password), rest[at+1:]
 	}
 	rest, query, _ := strings.Cut(rest, "?")
-	var database string
-	if strings.EqualFold(scheme, "unix") {
-		a.Hosts = []string{"unix:" + rest}
-	} else {
-		rest, database, _ = strings.Cut(rest, "/")
-		if !a.takeHosts(rest) {
-			return a, errors.New("the URL has no valid host and port: write redis://HOST:PORT")
+	hosts, database, _ := strings.Cut(rest, "/")
+	var err error
+	switch {
+	case unix:
+		u.Hosts, database = []string{"unix:" + rest}, ""
+	case watched:
+		u.Master, database = unescape(strings.TrimSuffix(database, "/0")), ""
+		if u.Master == "" || strings.ContainsAny(u.Master, "/ ") {
+			return u, errors.New("the URL must name the master that the Sentinels watch: write " + SentinelForm)
 		}
+		u.Hosts, err = parseHosts(hosts, "26379")
+	default:
+		u.Hosts, err = parseHosts(hosts, "6379")
 	}
-	if err := a.takeOptions(query, database, encrypted); err != nil {
-		return a, fmt.Errorf("the URL of %v: %w", a, err)
+	if err != nil {
+		return u, err
 	}
-	return a, nil
+	if err := u.takeOptions(query, database, encrypted); err != nil {
+		return u, fmt.Errorf("the URL of %v: %w", u, err)
+	}
+	return u, nil
 }
 
-// fileOption matches the start of an option whose value is a path.
-var fileOption = regexp.MustCompile(`[?&](password|ca|cert|key)-file=`)
+// textOption matches the start of an option whose value is a path or a name.
+var textOption = regexp.MustCompile(`[?&]((password|ca|cert|key)-file|sentinel-(user|password-file))=`)
 
 // endOfLogin returns the position of the @ after the login, or -1. Passwords and paths may have one too.
 func endOfLogin(rest string, unix bool) int {
-	if at := fileOption.FindStringIndex(rest); at != nil {
+	if at := textOption.FindStringIndex(rest); at != nil {
 		rest = rest[:at[0]]
 	}
 	if at := strings.LastIndex(rest, "@/"); unix && (at >= 0 || strings.HasPrefix(rest, "/")) {
@@ -85,19 +112,19 @@ func endOfLogin(rest string, unix bool) int {
 	return strings.LastIndexByte(rest, '@')
 }
 
-// takeHosts reads a list of hosts with optional ports, and reports whether it is valid.
-func (a *Address) takeHosts(list string) bool {
+// parseHosts reads a list of hosts with optional ports.
+func parseHosts(list, defaultPort string) (hosts []string, _ error) {
 	for host := range strings.SplitSeq(list, ",") {
 		if !strings.Contains(host[strings.LastIndexByte(host, ']')+1:], ":") {
-			host += ":6379"
+			host += ":" + defaultPort
 		}
 		name, port, _ := net.SplitHostPort(host)
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil || name == "" {
-			return false
+			return nil, errors.New("the URL has no valid host and port: write redis://HOST:PORT")
 		}
-		a.Hosts = append(a.Hosts, host)
+		hosts = append(hosts, host)
 	}
-	return true
+	return hosts, nil
 }
 
 func unescape(s string) string {
@@ -108,20 +135,29 @@ func unescape(s string) string {
 }
 
 // takeOptions reads the database, and the files that the query of a URL names.
-func (a *Address) takeOptions(query, database string, encrypted bool) (err error) {
-	var files certs.Files
-	var passwordFile string
-	options := map[string]*string{"password-file": &passwordFile, "ca-file": &files.CA, "cert-file": &files.Cert, "key-file": &files.Key}
+func (u *URL) takeOptions(query, database string, encrypted bool) (err error) {
+	var password string
 	for option := range strings.FieldsFuncSeq(query, func(r rune) bool { return r == '&' }) {
 		name, value, _ := strings.Cut(option, "=")
-		if name == "db" {
+		value = unescape(value)
+		switch {
+		case name == "db":
 			database = value
-			continue
+		case name == "password-file":
+			password, err = readPassword(value)
+		case name == "ca-file":
+			u.Files.CA, err = absolutePath(value)
+		case name == "cert-file":
+			u.Files.Cert, err = absolutePath(value)
+		case name == "key-file":
+			u.Files.Key, err = absolutePath(value)
+		case name == "sentinel-user" && u.Master != "":
+			u.SentinelUser = value
+		case name == "sentinel-password-file" && u.Master != "":
+			u.SentinelPassword, err = readPassword(value)
+		default:
+			return errors.New("its options can be db, password-file, ca-file, cert-file and key-file, and for Sentinels sentinel-user and sentinel-password-file")
 		}
-		if options[name] == nil {
-			return errors.New("its options can be db, password-file, ca-file, cert-file and key-file")
-		}
-		*options[name], err = input.Path(unescape(value))
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -131,23 +167,30 @@ func (a *Address) takeOptions(query, database string, encrypted bool) (err error
 		if err != nil {
 			return errors.New("its database must be a number")
 		}
-		a.DB = int(number)
+		u.DB = int(number)
 	}
-	if passwordFile != "" {
-		secret, err := cli.Password(passwordFile, nil)
-		if err != nil {
-			return err
-		}
-		if secret.Err != nil {
-			return secret.Err
-		}
-		if a.User == "" { // a single word before the @ is then the user
-			a.User = a.Password
-		}
-		a.Password = secret.Meant
+	if password != "" {
+		u.User = cmp.Or(u.User, u.Password) // a single word before the @ is then the user
+		u.Password = password
 	}
-	if encrypted || files != (certs.Files{}) {
-		a.TLS, err = files.Load()
+	if encrypted || u.Files != (certs.Files{}) {
+		u.TLS, err = u.Files.Load()
 	}
 	return err
+}
+
+func absolutePath(typed string) (string, error) {
+	path, err := input.Path(typed)
+	if err != nil || path == "" {
+		return "", err
+	}
+	return filepath.Abs(path)
+}
+
+func readPassword(typed string) (string, error) {
+	path, err := input.Path(typed)
+	if err != nil || path == "" {
+		return "", err
+	}
+	return cli.PasswordIn(path)
 }

@@ -29,7 +29,7 @@ func TestURLs(t *testing.T) {
 	} {
 		got, err := ParseURL(text)
 		require.NoError(t, err, text)
-		require.Equal(t, want, got, text)
+		require.Equal(t, want, got.Address, text)
 	}
 	encrypted, err := ParseURL("rediss://h")
 	require.NoError(t, err)

@@ -89,7 +89,7 @@ func open(t *testing.T, url string) *Server {
 	t.Helper()
 	a, err := ParseURL(url)
 	require.NoError(t, err)
-	s, err := Open(t.Context(), a, patience)
+	s, err := Open(t.Context(), a.Address, patience)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -199,7 +199,7 @@ func TestCertificateOfAnAnnouncedNodeMayHaveTheNameOfTheURL(t *testing.T) {
 
 		wrong, err := ParseURL("rediss://127.0.0.1:" + port + "?ca-file=" + authority)
 		require.NoError(t, err)
-		_, err = Open(t.Context(), wrong, patience)
+		_, err = Open(t.Context(), wrong.Address, patience)
 		require.ErrorAs(t, err, new(x509.HostnameError))
 	})
 }
