@@ -24,7 +24,8 @@ var floors = []string{"internal/data", "internal/redis", "internal/state", "inte
 
 // ground is below all floors. Every package may import it.
 var ground = []string{
-	"internal/anysort", "internal/atomicptr", "internal/coroutine", "internal/ordered", "internal/quoted", "internal/record", "internal/release", "internal/wire",
+	"internal/anysort", "internal/atomicptr", "internal/bytesize", "internal/coroutine", "internal/ordered", "internal/quoted",
+	"internal/record", "internal/release", "internal/wire",
 }
 
 // arrows says which packages and floors of this module each may import. A directory

@@ -14,6 +14,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/memguard"
 	"diskv/datadir/archive"
+	"diskv/internal/bytesize"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/blob"
 	"diskv/internal/sys/envelope"
@@ -69,7 +70,7 @@ For a continuous backup, see diskvd --archive. For encryption, see diskvctl back
 				if err != nil {
 					return err
 				}
-				return a.Line(done, "%s: backup of %v, %s, %s; %s deleted", done.Location, done.Point, cli.Size(done.Bytes), done.assurance(), cli.Count(done.Deleted, "old object"))
+				return a.Line(done, "%s: backup of %v, %s, %s; %s deleted", done.Location, done.Point, bytesize.Format(done.Bytes), done.assurance(), cli.Count(done.Deleted, "old object"))
 			})
 		},
 	}

@@ -12,6 +12,7 @@ import (
 	"diskv/client"
 	"diskv/cmd/internal/cli"
 	"diskv/datadir/archive"
+	"diskv/internal/bytesize"
 	"diskv/internal/sys/blob"
 	"diskv/shard"
 	"diskv/shard/mark"
@@ -80,7 +81,7 @@ func (a *app) backUpCluster(ctx context.Context, masters []string, store blob.St
 		size += g.Bytes
 	}
 	return a.Line(done, "%v: backup of the shardmasters and %s at %v, %s, %s; %s deleted",
-		store, cli.Count(len(m)-1, "group"), done.Mark, cli.Size(size), done.Groups[0].assurance(), cli.Count(done.Deleted, "old object"))
+		store, cli.Count(len(m)-1, "group"), done.Mark, bytesize.Format(size), done.Groups[0].assurance(), cli.Count(done.Deleted, "old object"))
 }
 
 // captureCluster takes a mark at which every leader has captured its state.

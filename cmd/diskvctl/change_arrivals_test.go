@@ -121,7 +121,7 @@ func TestAPlanChecksTheDiskOfEachMember(t *testing.T) {
 	var warnings strings.Builder
 	a := &app{Err: &warnings}
 	require.ErrorContains(t, a.warnOfDisks(short), "the disks of group 2 at small:1, low:1: free some space")
-	require.Contains(t, warnings.String(), "lacks 620 bytes of disk space for them at small:1, low:1")
+	require.Contains(t, warnings.String(), "lacks 620 B of disk space for them at small:1, low:1")
 }
 
 func TestAPlanAllowsForHeavyData(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
@@ -49,11 +50,11 @@ type shortage struct {
 
 // describe returns the warning about a lack of memory or disk space.
 func (s shortage) describe(resource string) string {
-	size := cli.Size(s.Bytes)
+	size := bytesize.Format(s.Bytes)
 	if s.Earlier > 0 {
-		size += fmt.Sprintf(" with the %s that are still on their way", cli.Size(s.Earlier))
+		size += fmt.Sprintf(" with the %s that are still on their way", bytesize.Format(s.Earlier))
 	}
-	return fmt.Sprintf("the shards for group %d have %s, and it lacks %s of %s for them", s.Group, size, sizeAtLeast(s.Lacking), resource)
+	return fmt.Sprintf("the shards for group %d have %s, and it lacks %s of %s for them", s.Group, size, bytesize.AtLeast(s.Lacking), resource)
 }
 
 // groupSizes is the reply of DISKV.SHARDSIZES, and what INFO adds to it.
@@ -234,16 +235,6 @@ func missingMemory(size, free kv.ShardSize) int64 {
 	return kv.LimitForShards(max(size.Whole-free.Whole, size.Resident-free.Resident, size.LackingHeap(free)))
 }
 
-// sizeAtLeast is [cli.Size], but rounds up. A raise by the printed figure must suffice.
-func sizeAtLeast(bytes int64) string {
-	for _, unit := range []int64{1 << 30, 1 << 20, 1 << 10} {
-		if bytes >= 10*unit {
-			return cli.Size(bytes + unit - 1)
-		}
-	}
-	return cli.Size(bytes)
-}
-
 // warnOfShortages lists some receivers. It returns an error if one of them cannot make room.
 func (a *app) warnOfShortages(all []shortage) (misfit error) {
 	for _, s := range all {
@@ -267,10 +258,10 @@ const misfitRemedy = "raise its maxmemory or --max-memory, set values-on-disk th
 func (a *app) warnOfPauses(all []largeShard) (misfit error) {
 	for _, s := range all {
 		if s.Lacking == 0 {
-			a.Warnf("shard %d has %s in %s, so its commands wait for about %.1f s, or longer on slow or busy machines", s.Shard, cli.Size(s.Bytes), cli.Count(int(s.Keys), "key"), s.Seconds)
+			a.Warnf("shard %d has %s in %s, so its commands wait for about %.1f s, or longer on slow or busy machines", s.Shard, bytesize.Format(s.Bytes), cli.Count(int(s.Keys), "key"), s.Seconds)
 			continue
 		}
-		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, cli.Size(s.Bytes), s.To, sizeAtLeast(s.Lacking))
+		a.Warnf("shard %d has %s, and group %d lacks %s of memory for it", s.Shard, bytesize.Format(s.Bytes), s.To, bytesize.AtLeast(s.Lacking))
 		misfit = fmt.Errorf("nothing was changed, because shard %d does not fit into group %d: %s", s.Shard, s.To, misfitRemedy)
 	}
 	return misfit

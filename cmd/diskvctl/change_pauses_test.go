@@ -32,7 +32,7 @@ func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {
 
 		plan := do("shard", "move", "3300", "2", "--dry-run")
 		require.Zero(t, plan.status)
-		require.Regexp(t, `shard 3300 has 4882 KiB, and group 2 lacks 22\d\d KiB`, plan.stderr)
+		require.Regexp(t, `shard 3300 has 4.8 MiB, and group 2 lacks 2.2 MiB`, plan.stderr)
 		require.Contains(t, do("shard", "move", "3300", "2").stderr, "nothing was changed, because shard 3300 does not fit into group 2")
 		require.Contains(t, do("shard", "move", "3300", "2", "--force", "--wait", "3s").stderr, "has not finished: shard 3300 cannot move")
 		retried(t, `shard 3300 cannot move, because group 2 lacks 2.2 MiB of memory for the move; group 1 still serves it`, do, "status")
@@ -108,7 +108,7 @@ func TestAPlanChecksTheDisksOfItsReceivers(t *testing.T) {
 		}
 
 		disks[0].Size.Store(least / 2)
-		awaitPlan(`group 2 have 0 bytes, and it lacks \d{3} MiB of disk space`)
+		awaitPlan(`group 2 have 0 B, and it lacks \d{3} MiB of disk space`)
 		fails(t, cli.ExitFailure, "nothing was changed, because the shards do not fit on the disks of group 2", do(join...))
 
 		require.Empty(t, one.Do(0, "SETRANGE", "a", fmt.Sprint(20<<20), "x"))
@@ -138,7 +138,7 @@ func TestADrainThatDoesNotFitLeavesItsReceiverWritable(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		do, one := twoGroups(t)
 		one.Do(0, "CONFIG", "SET", "maxmemory", "3mb")
-		require.Regexp(t, `the shards for group 1 have \d+ KiB, and it lacks 1[01]\d\d KiB`, do("shard", "leave", "2", "--dry-run").stderr)
+		require.Regexp(t, `the shards for group 1 have 1\.9 MiB, and it lacks 1\.[012] MiB`, do("shard", "leave", "2", "--dry-run").stderr)
 		require.Contains(t, do("shard", "leave", "2").stderr, "nothing was changed, because the shards do not fit into group 1")
 		succeeds(t, do("shard", "leave", "2", "--force", "--wait", "0"))
 		retried(t, `group 1 lacks 1(.\d)? MiB of memory for the move; group 2 still serves it`, do, "status")
@@ -244,7 +244,7 @@ func TestAPlanKnowsTheSizeOfAFrozenShard(t *testing.T) {
 			return err == nil
 		}, patience, 7*time.Millisecond)
 
-		require.Contains(t, do("shard", "move", "3300", "3", "--dry-run").stderr, "shard 3300 has 4882 KiB, and group 3 lacks")
+		require.Contains(t, do("shard", "move", "3300", "3", "--dry-run").stderr, "shard 3300 has 4.8 MiB, and group 3 lacks")
 		fails(t, cli.ExitFailure, "shard 3300 does not fit into group 3", do("shard", "move", "3300", "3", "--wait", "0"))
 		one.Stop(0)
 		fails(t, cli.ExitFailure, "wait until it has arrived from group 1", do("shard", "move", "3300", "3", "--wait", "0"))
@@ -271,7 +271,7 @@ func TestChangeNamesALongPause(t *testing.T) {
 	var warnings strings.Builder
 	a := &app{Err: &warnings}
 	require.NoError(t, a.warnOfPauses([]largeShard{{Shard: 7, Bytes: 1 << 30, Keys: 2, Seconds: 10.24}}))
-	require.Contains(t, warnings.String(), "shard 7 has 1024 MiB in 2 keys, so its commands wait for about 10.2 s")
+	require.Contains(t, warnings.String(), "shard 7 has 1.0 GiB in 2 keys, so its commands wait for about 10.2 s")
 }
 
 func TestManyElementsMakeALongPause(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"diskv/client"
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/health"
 	"diskv/paxos"
 	"diskv/shard"
@@ -188,7 +188,7 @@ func (a *app) checkShare(ctx context.Context, id shard.GroupID, before, after *s
 		next = "upgrade it, " + next
 	}
 	return fmt.Errorf("nothing was changed, because group %d would get about %s of data, and holds only %s without values-on-disk: %s, and join it again (--force overrides)",
-		id, cli.Size(share), cli.Size(limit), next)
+		id, bytesize.Format(share), bytesize.Format(limit), next)
 }
 
 // groupFacts returns the facts of a group's leader, or nil if none answers.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/health"
 )
 
@@ -53,7 +54,7 @@ func readSyncs(m *member) (string, float64) {
 
 func readSpace(m *member) (string, float64) {
 	free, needed := m.number("disk_free_bytes"), health.ReadInfo(m.info).NeededSpace()
-	return fmt.Sprintf("%s free, %s needed", cli.Size(int64(free)), cli.Size(needed)), share(uint64(needed), free)
+	return fmt.Sprintf("%s free, %s needed", bytesize.Format(int64(free)), bytesize.AtLeast(needed)), share(uint64(needed), free)
 }
 
 func readMemory(m *member) (string, float64) {
@@ -61,7 +62,7 @@ func readMemory(m *member) (string, float64) {
 	if limit == 0 {
 		return "no limit is known yet", 0
 	}
-	return fmt.Sprintf("%s of %s used", cli.Size(int64(used)), cli.Size(int64(limit))), share(used, limit)
+	return fmt.Sprintf("%s of %s used", bytesize.Format(int64(used)), bytesize.Format(int64(limit))), share(used, limit)
 }
 
 func readLimits(m *member) (string, float64) {

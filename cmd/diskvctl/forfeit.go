@@ -10,6 +10,7 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/master"
@@ -131,7 +132,7 @@ func (f *forfeit) checkMemory(ctx context.Context, before, after *shard.Config) 
 			continue
 		}
 		f.Warnf("%s of data has not reached group %d, and will be copied into group %d, even if that still has it. It would then refuse writes or evict keys: "+
-			"raise its maxmemory or --max-memory by %s for that time", cli.Size(saved[g.id].Whole), f.id, g.id, sizeAtLeast(lacking))
+			"raise its maxmemory or --max-memory by %s for that time", bytesize.Format(saved[g.id].Whole), f.id, g.id, bytesize.AtLeast(lacking))
 		if !f.force && !f.dryRun {
 			refusal = fmt.Errorf("nothing was changed, because group %d lacks memory for those shards (--force overrides)", g.id)
 		}

@@ -17,6 +17,7 @@ import (
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/health"
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
@@ -212,19 +213,19 @@ func (r *importRun) print() error {
 		r.Printf("%s\n", o.summary())
 		switch {
 		case tooLarge:
-			r.Printf("the data needs %s, but the target has only %s of free memory: raise its --max-memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
+			r.Printf("the data needs %s, but the target has only %s of free memory: raise its --max-memory\n", bytesize.Format(o.Memory), bytesize.Format(*o.Free))
 		case o.LackingDisk > 0:
-			r.Printf("the data needs %s, and the target lacks %s of disk space for it: free some, or enlarge its disks\n", cli.Size(o.Memory), cli.Size(o.LackingDisk))
+			r.Printf("the data needs %s, and the target lacks %s of disk space for it: free some, or enlarge its disks\n", bytesize.Format(o.Memory), bytesize.AtLeast(o.LackingDisk))
 		case o.Free != nil:
-			r.Printf("the data needs %s, and the target has %s of free memory\n", cli.Size(o.Memory), cli.Size(*o.Free))
+			r.Printf("the data needs %s, and the target has %s of free memory\n", bytesize.Format(o.Memory), bytesize.Format(*o.Free))
 		case o.Check:
-			r.Printf("the data needs %s, and so a --max-memory of %s\n", cli.Size(o.Memory), cli.Size(max(sizing.Needed(o.Memory, release.Current), sizing.LeastHeld)))
+			r.Printf("the data needs %s, and so a --max-memory of %s\n", bytesize.Format(o.Memory), bytesize.AtLeast(max(sizing.Needed(o.Memory, release.Current), sizing.LeastHeld)))
 		case o.Evicted > 0:
 			r.Printf("the target has evicted %s meanwhile: raise its --max-memory, and repeat the import\n", cli.Count(int(o.Evicted), "key"))
 		}
 		matters := tooLarge && r.mayUseDisk || o.Free == nil && o.Memory > cold.DefaultMinData
 		if matters && sizing.GainsFromDisk(o.Memory, o.Sparable) {
-			r.Printf("after %s, it needs only %s of memory\n", health.TurnOnValues, cli.Size(o.Memory-o.Sparable))
+			r.Printf("after %s, it needs only %s of memory\n", health.TurnOnValues, bytesize.Format(o.Memory-o.Sparable))
 		}
 	})
 	if err == nil && (tooLarge || o.LackingDisk > 0 || o.Conflicts+o.Omitted+o.Evicted > 0) {

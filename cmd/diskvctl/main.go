@@ -109,7 +109,7 @@ still catches up, 6 cluster unhealthy, 7 data differs or was left out, 8 data ke
 	cli.GroupCommands(root, "Users, passwords and TLS", a.user(), a.resetPassword(), a.cert())
 	cli.GroupCommands(root, "Sharding", a.cluster(), a.shard())
 	cli.GroupCommands(root, "Kubernetes", a.kubernetes())
-	root.AddCommand(cli.CompletionCommand("diskvctl"), a.VersionCommand())
+	root.AddCommand(a.VersionCommand())
 	return root
 }
 

@@ -162,7 +162,7 @@ func TestUsageErrorsAreOneLine(t *testing.T) {
 			"member priority 1 256":    `priority "256": must be a number from 0 to 255`,
 			"member add here":          `address "here" is neither host:port nor unix:/path`,
 			"leader move --group x":    `--group "x": must be the number of a group, or shardmasters`,
-			"completion tcsh":          `shell "tcsh": must be bash, zsh or fish`,
+			"completion tcsh":          `unknown command "tcsh" for diskvctl completion: must be one of bash, fish, powershell, zsh`,
 		} {
 			got := ctl(t, strings.Fields(line)...)
 			require.Equal(t, cli.ExitUsage, got.status, line)
@@ -198,6 +198,6 @@ func TestCompletion(t *testing.T) {
 			require.Contains(t, got.stdout, want)
 		}
 		got := ctl(t, "__complete", "completion", "z")
-		require.Contains(t, got.stdout, "zsh\n")
+		require.Contains(t, got.stdout, "zsh\t")
 	})
 }

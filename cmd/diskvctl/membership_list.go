@@ -7,6 +7,7 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/paxos"
 )
 
@@ -139,7 +140,7 @@ func (l *memberList) progress(m *listedMember) string {
 		return strings.TrimSuffix("does not answer: "+cause, ": ")
 	case m.SnapshotBytes > 0:
 		const step = 5 // percent between two lines of progress
-		return fmt.Sprintf("has %d%% of a snapshot of %s", m.SnapshotSent*100/m.SnapshotBytes/step*step, cli.Size(m.SnapshotBytes))
+		return fmt.Sprintf("has %d%% of a snapshot of %s", m.SnapshotSent*100/m.SnapshotBytes/step*step, bytesize.Format(m.SnapshotBytes))
 	}
 	return fmt.Sprintf("catches up: slot %d of %d", m.Slot, max(l.Slot, m.Slot))
 }

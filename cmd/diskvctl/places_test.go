@@ -48,7 +48,7 @@ func TestStatusFollowsChangedMembers(t *testing.T) {
 		{three + ",drained=1", nil, true, 1, "diskvctl --addr db1 member undrain 5"},
 		{three + ",new=1", map[int]string{5: "!refused"}, false, 0, "member 5 of group 1 at db5 waits for its new machine"},
 		{three + ",new=1 member5:held=0,snapshot_sent=1048576,snapshot_bytes=3145728,snapshot_bytes_per_second=209716", map[int]string{5: "!LOADING this member lost its disk"}, false, 0,
-			"has a new machine, which copies a snapshot: 1.0 MiB of 3.0 MiB (33 %), 204.8 KiB/s, about 10s left"},
+			"has a new machine, which copies a snapshot: 1.0 MiB of 3.0 MiB (33 %), 205 KiB/s, about 10s left"},
 		{joiner, map[int]string{0: "ready:0 consensus_role:joining"}, true, 1, "wait: member 0 of group 1 at db0 joins, and copies the log: slot 40 of 90"},
 		{joiner, map[int]string{0: "!LOADING this member joins its group"}, true, 1, "wait: member 0 of group 1 at db0 joins"},
 		{joiner + ",silent_ms=9000", map[int]string{0: "!LOADING this member joins its group"}, false, 1, "member 0 of group 1 at db0 cannot join"},

@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
-	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/archive"
+	"diskv/internal/bytesize"
 	"diskv/paxos"
 )
 
@@ -29,10 +29,10 @@ func checkSpace(p *archive.Preview, dir string, free int64) (needed int64, _ err
 	needed = p.SnapshotBytes + min(p.LogBytes, leastLog)
 	if free < needed {
 		return 0, fmt.Errorf("the restore needs about %s of disk space, but %s has only %s free: free some space, because the old data stays in its quarantine",
-			cli.Size(needed), dir, cli.Size(free))
+			bytesize.AtLeast(needed), dir, bytesize.Format(free))
 	}
 	if most := 2*(p.SnapshotBytes+p.LogBytes) + minFree; free < most { // a tool that spills has the values twice
-		p.Warnings = append(p.Warnings, fmt.Sprintf("disk space may get short: the restore and the start can take up to %s, and %s has %s free", cli.Size(most), dir, cli.Size(free)))
+		p.Warnings = append(p.Warnings, fmt.Sprintf("disk space may get short: the restore and the start can take up to %s, and %s has %s free", bytesize.Format(most), dir, bytesize.Format(free)))
 	}
 	return needed, nil
 }
@@ -65,6 +65,6 @@ func (a *app) checkRestore(ctx context.Context, r *restoreFlags, source *restore
 	}
 	return a.Result(done, func() {
 		a.Printf("%v can be restored, with the users of slot %d: all its objects are readable\n", done.Point, done.UsersSlot)
-		a.Printf("it needs about %s of disk space, and %s has %s free; nothing was changed\n", cli.Size(needed), r.dir, cli.Size(free))
+		a.Printf("it needs about %s of disk space, and %s has %s free; nothing was changed\n", bytesize.Format(needed), r.dir, bytesize.Format(free))
 	})
 }

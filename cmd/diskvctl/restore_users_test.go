@@ -263,7 +263,7 @@ func TestRestoreRefusesADiskThatIsTooSmall(t *testing.T) {
 	const gib = 1 << 30
 	p := &archive.Preview{SnapshotBytes: 4 * gib, LogBytes: 8 * gib}
 	_, err := checkSpace(p, "D", 4*gib)
-	require.ErrorContains(t, err, "needs about 4352 MiB of disk space, but D has only 4096 MiB free")
+	require.ErrorContains(t, err, "needs about 4.3 GiB of disk space, but D has only 4.0 GiB free")
 	_, err = checkSpace(p, "D", 100*gib)
 	require.NoError(t, err)
 	require.Empty(t, p.Warnings)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/redis/resp"
 )
 
@@ -112,7 +113,7 @@ func (a *app) followScrubs(ctx context.Context, all []*memberScrub) string {
 			s.update(&member{address: s.Address, err: err, info: resp.InfoFields(v.Str)})
 		}
 		if s.Result == "" {
-			running = append(running, fmt.Sprintf("%s at %d %% of %s", s.Address, 5*(20*s.done/max(s.Bytes, 1)), cli.Size(s.Bytes)))
+			running = append(running, fmt.Sprintf("%s at %d %% of %s", s.Address, 5*(20*s.done/max(s.Bytes, 1)), bytesize.Format(s.Bytes)))
 		}
 	}
 	return strings.Join(running, ", ")
@@ -146,7 +147,7 @@ func (s *memberScrub) fail(cause string) {
 
 func (s *memberScrub) outcome() string {
 	if s.Result == scrubSound {
-		return "sound, " + cli.Size(s.Bytes) + " verified"
+		return "sound, " + bytesize.Format(s.Bytes) + " verified"
 	}
 	return s.Result + ": " + s.Detail
 }

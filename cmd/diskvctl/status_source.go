@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 )
@@ -96,7 +96,7 @@ func (g *groupStatus) replicationLines() (lines []string) {
 		}
 	}
 	for _, r := range g.Replicas {
-		state := cli.Size(r.Lag) + " behind"
+		state := bytesize.Format(r.Lag) + " behind"
 		switch {
 		case r.Refusal != "":
 			state = "refused"
@@ -115,7 +115,7 @@ func (s *sourceStatus) summary() string {
 	case s.State == upstream.Copying.String():
 		return fmt.Sprintf("copying, %.0f %%", s.Copied)
 	case s.State == upstream.Streaming.String() && s.Lag >= 0:
-		return "streaming, " + cli.Size(s.Lag) + " behind"
+		return "streaming, " + bytesize.Format(s.Lag) + " behind"
 	}
 	return s.State
 }

@@ -18,7 +18,7 @@ func TestStatusShowsTheSourceTheMoveAndTheReplicas(t *testing.T) {
 		healthy     bool
 		lines, next string
 	}{
-		{source + "source_state:streaming", true, "follows redis:6379, and refuses writes: streaming, 0 bytes behind", "nothing to do"},
+		{source + "source_state:streaming", true, "follows redis:6379, and refuses writes: streaming, 0 B behind", "nothing to do"},
 		{source + "source_state:connecting source_problem:refused", false, "connecting; refused", "name its new address with REPLICAOF"},
 		{source + "source_state:stopped source_problem:full " + move + "following", false, "stopped; full", "repeat diskvctl migrate start"},
 		{source + "source_state:copying master_sync_perc:41.50", true, "copying, 42 %", "wait: group 1 is copying"},
@@ -28,7 +28,7 @@ func TestStatusShowsTheSourceTheMoveAndTheReplicas(t *testing.T) {
 		{move + "returning", false, ": returning", "repeat it"},
 		{move + "switched", true, ": switched", "no way back"},
 		{"feed_refused_replica:redis:6379 feed_refusal:library", false, "replica redis:6379 at member 0: refused", "no longer follows group 1: library"},
-		{move + "switched" + replica, true, ": switched\nreplica redis:6379 at member 0: 2048 bytes behind", "nothing to do"},
+		{move + "switched" + replica, true, ": switched\nreplica redis:6379 at member 0: 2.0 KiB behind", "nothing to do"},
 	} {
 		s := groupWith(c.info)
 		s.assess()

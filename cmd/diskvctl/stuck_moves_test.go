@@ -152,7 +152,7 @@ func TestAForfeitNeedsMemoryForTheShardsThatReturn(t *testing.T) {
 		d.one.Do(0, "CONFIG", "SET", "maxmemory", "7mb")
 		refused := d.do("shard", "forfeit", "2", "--yes")
 		fails(t, cli.ExitFailure, "group 1 lacks memory for those shards", refused)
-		require.Regexp(t, `raise its maxmemory or --max-memory by 3\d\d\d KiB`, refused.stderr)
+		require.Regexp(t, `raise its maxmemory or --max-memory by 3\.\d MiB`, refused.stderr)
 
 		d.one.Do(0, "CONFIG", "SET", "maxmemory", "12mb")
 		succeeds(t, d.do("shard", "forfeit", "2", "--yes"))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/state/top"
 	"diskv/shard"
 )
@@ -209,7 +210,7 @@ func (m *topMember) row() []string {
 		load = []string{rate(l.Commands), rate(l.Errors), latency(l.Sync), fmt.Sprintf("%.0f%%", 100*l.Cores)}
 	}
 	if !slices.Contains([]string{"unreachable", "recovering", "new", "joining"}, m.Role) {
-		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), cli.Size(m.Memory)}
+		state = []string{fmt.Sprint(m.Lag), fmt.Sprint(m.Clients), fmt.Sprint(m.Keys), bytesize.Format(m.Memory)}
 	}
 	return slices.Concat([]string{fmt.Sprint(m.Group), m.Address, roleInWords(m.Role)}, load, state)
 }

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/release"
 	"diskv/internal/state/top"
 )
@@ -158,9 +158,9 @@ func reportNotes(r *top.Report) (notes []string) {
 func prefixRow(p *top.Prefix) []string {
 	disk := "-"
 	if p.Disk > 0 {
-		disk = cli.Size(p.Disk)
+		disk = bytesize.Format(p.Disk)
 	}
-	return []string{cli.Size(p.Memory), disk, fmt.Sprint(p.Keys), fmt.Sprint(p.Lasting), inDatabase(p.DB, p.Name), p.Largest}
+	return []string{bytesize.Format(p.Memory), disk, fmt.Sprint(p.Keys), fmt.Sprint(p.Lasting), inDatabase(p.DB, p.Name), p.Largest}
 }
 
 func queueRow(q *top.Queue) []string {
@@ -181,7 +181,7 @@ func queueRow(q *top.Queue) []string {
 	if q.EmptyIn != nil {
 		emptyIn = roughly(*q.EmptyIn)
 	}
-	return []string{length, growth, emptyIn, cli.Size(q.Bytes), q.Type, inDatabase(q.DB, q.Name)}
+	return []string{length, growth, emptyIn, bytesize.Format(q.Bytes), q.Type, inDatabase(q.DB, q.Name)}
 }
 
 func programRow(p *top.Program) []string {
@@ -190,7 +190,7 @@ func programRow(p *top.Program) []string {
 		name += " (" + p.Library + ")"
 	}
 	return []string{
-		rate(p.Commands), cli.Size(int64(p.BytesIn)), cli.Size(int64(p.BytesOut)), fmt.Sprint(p.Connections), cmp.Or(p.Host, "-"), cmp.Or(p.User, "-"), name,
+		rate(p.Commands), bytesize.Format(int64(p.BytesIn)), bytesize.Format(int64(p.BytesOut)), fmt.Sprint(p.Connections), cmp.Or(p.Host, "-"), cmp.Or(p.User, "-"), name,
 	}
 }
 

@@ -25,9 +25,9 @@ func TestTopComputesRates(t *testing.T) {
 	require.Equal(t, `00:00:03  next: nothing to do
 
 GROUP  ADDRESS  ROLE      CMD/S  ERR/S  FSYNC   CPU  LAG  CONNS  KEYS  MEMORY
-1      db0      leader    110    0.5    1.50ms  25%  0    1      7     100 bytes
-1      db1      follower  100    0.5    1.50ms  25%  0    1      7     100 bytes
-1      db2      follower  -      -      -       -    0    1      7     100 bytes
+1      db0      leader    110    0.5    1.50ms  25%  0    1      7     100 B
+1      db1      follower  100    0.5    1.50ms  25%  0    1      7     100 B
+1      db2      follower  -      -      -       -    0    1      7     100 B
 
 COMMAND  CMD/S  MEAN
 set      100    2.00ms
@@ -68,16 +68,16 @@ func TestTopPrintsKeysAndPrograms(t *testing.T) {
 	require.Equal(t, `00:00:00  next: nothing to do
 some keys or programs are hidden: they need +select
 
-MEMORY     DISK    KEYS  NO TTL  PREFIX (3m ago)  LARGEST KEY
-900 bytes  50 MiB  9     8       user:<id>:cart   user:1:cart
+MEMORY  DISK    KEYS  NO TTL  PREFIX (3m ago)  LARGEST KEY
+900 B   50 MiB  9     8       user:<id>:cart   user:1:cart
 
-LENGTH   GROWTH/S  EMPTY IN  SIZE       TYPE    QUEUE
-70       +5        never     100 bytes  list    jobs
-600      -2        5m        100 bytes  stream  mail
-on disk  -         -         100 bytes  zset    old (db 2)
+LENGTH   GROWTH/S  EMPTY IN  SIZE   TYPE    QUEUE
+70       +5        never     100 B  list    jobs
+600      -2        5m        100 B  stream  mail
+on disk  -         -         100 B  zset    old (db 2)
 
-CMD/S  IN/S       OUT/S    CONNS  HOST  USER  PROGRAM
-80     800 bytes  0 bytes  4      app1  shop  web (redis-py)
+CMD/S  IN/S   OUT/S  CONNS  HOST  USER  PROGRAM
+80     800 B  0 B    4      app1  shop  web (redis-py)
 
 CMD/S  HOT KEY
 75     flags`, strings.Join(f.lines(24), "\n"))

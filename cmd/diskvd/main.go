@@ -66,7 +66,7 @@ func run(ctx context.Context, args []string, env func(string) (string, bool), ha
 	dev, proxy, shardmaster := devCommand(f), proxyCommand(f), shardmasterCommand(master)
 	cli.GroupFlags(root, flagGroups())
 	cli.GroupFlags(shardmaster, flagGroups())
-	root.AddCommand(demoCommand(), dev, proxy, shardmaster, cli.CompletionCommand("diskvd"), p.VersionCommand())
+	root.AddCommand(demoCommand(), dev, proxy, shardmaster, p.VersionCommand())
 	adviseOnHabits(root)
 	adviseOnSplitLists(root, proxy, shardmaster)
 	root.SetHelpCommand(nil) // cobra's default

@@ -10,6 +10,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir/inspect"
+	"diskv/internal/bytesize"
 )
 
 func (a *app) info() *cobra.Command {
@@ -87,7 +88,7 @@ func (a *app) printInfo(i *inspect.Info) {
 			a.row("snapshot", "%s CANNOT BE READ: %s", s.File, s.Problem)
 			continue
 		}
-		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, cli.Size(s.Bytes), s.Records, s.Time.Format(screenTime))
+		a.row("snapshot", "slot %d, %s, %d records, %s", s.Slot, bytesize.Format(s.Bytes), s.Records, s.Time.Format(screenTime))
 		a.printValueFiles(s.ValueFiles.All())
 	}
 	if len(i.Snapshots) == 0 {
@@ -96,7 +97,7 @@ func (a *app) printInfo(i *inspect.Info) {
 	if i.Unfinished > 0 {
 		a.row("", "%s from unfinished transfers or writes", cli.Count(i.Unfinished, "file"))
 	}
-	a.row("bytes", "on disk: log %s, snapshots %s, quarantine %s in %s", cli.Size(i.LogBytes), cli.Size(i.SnapshotBytes), cli.Size(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
+	a.row("bytes", "on disk: log %s, snapshots %s, quarantine %s in %s", bytesize.Format(i.LogBytes), bytesize.Format(i.SnapshotBytes), bytesize.Format(i.QuarantineBytes), cli.Count(i.QuarantineFiles, "file"))
 }
 
 func (a *app) printLogInfo(l *inspect.LogInfo) {
@@ -111,7 +112,7 @@ func (a *app) printLogInfo(l *inspect.LogInfo) {
 	case l.CleanClose:
 		end = "closed cleanly"
 	}
-	a.row("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, cli.Size(l.Bytes))
+	a.row("log", "id %s, segments %d to %d, records %d to %d, %s", l.ID, l.FirstSegment, l.LastSegment, l.FirstIndex, l.LastIndex, bytesize.Format(l.Bytes))
 	a.row("", "%s", end)
 	if l.FirstSlot == 0 {
 		a.row("slots", "none in the log; commit index %d", l.Commit)

@@ -91,6 +91,6 @@ startup), 4 suspect log tail (acknowledged writes may be lost), 5 other damage.`
 	cli.GroupCommands(root, "Look, also while diskvd runs", a.info(), a.survivor(), memguard.Protect(a.history()),
 		a.readsBackups(memguard.Protect(a.verify())), a.readsBackups(a.dump()), a.readsBackups(a.stat()), a.readsBackups(memguard.Protect(a.replay())))
 	cli.GroupCommands(root, "Repair, while diskvd is stopped", memguard.Protect(a.repair()), memguard.Protect(a.recover()), memguard.Protect(a.convert()))
-	root.AddCommand(cli.CompletionCommand("diskvlog"), a.VersionCommand())
+	root.AddCommand(a.VersionCommand())
 	return root
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
 	"diskv/datadir/inspect"
+	"diskv/internal/bytesize"
 )
 
 // shownLines is the length of a list of files or keys without --json.
@@ -88,9 +89,9 @@ func (a *app) printValueFiles(files []inspect.ValueFile) {
 	for _, f := range files {
 		bytes += f.Bytes
 	}
-	a.row("values", "%s in %s", cli.Size(bytes), cli.Count(len(files), "file"))
+	a.row("values", "%s in %s", bytesize.Format(bytes), cli.Count(len(files), "file"))
 	for _, f := range files[:min(len(files), shownLines)] {
-		a.row("", "%s", cmp.Or(f.Problem, filepath.Base(f.File)+", "+cli.Size(f.Bytes)))
+		a.row("", "%s", cmp.Or(f.Problem, filepath.Base(f.File)+", "+bytesize.Format(f.Bytes)))
 	}
 	if len(files) > shownLines {
 		a.row("", "and %d more, which --json lists", len(files)-shownLines)

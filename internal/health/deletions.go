@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"diskv/internal/anysort"
+	"diskv/internal/bytesize"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
 )
@@ -143,7 +144,7 @@ func (d *Deletion) describe(group string) string {
 		keys = "1 key"
 	}
 	if d.Trimmed > 0 {
-		keys = "elements with " + Size(d.Trimmed) + " from " + keys
+		keys = "elements with " + bytesize.Format(d.Trimmed) + " from " + keys
 	}
 	return fmt.Sprintf("%s deleted %s of %s%s on %s", who, keys, group, how, d.Time.UTC().Format("2006-01-02 at 15:04:05 UTC"))
 }

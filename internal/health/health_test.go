@@ -137,7 +137,7 @@ func TestFullGroupLearnsOfValuesOnDiskIfItGains(t *testing.T) {
 
 func TestFullGroupLearnsOfItsScripts(t *testing.T) {
 	const full = "memory_full:1 used_memory:1024 maxmemory:1024 used_memory_scripts:"
-	require.Contains(t, judged(serving(full + "512"))[0].Next, "Scripts and functions take 0.5 KiB")
+	require.Contains(t, judged(serving(full + "512"))[0].Next, "Scripts and functions take 512 B")
 	require.NotContains(t, judged(serving(full + "100"))[0].Next, "Scripts")
 }
 

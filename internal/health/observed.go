@@ -163,13 +163,4 @@ func List[T any](items []T, word func(T) string) string {
 	return strings.Join(words, "")
 }
 
-// Size returns a number of bytes as in "1.5 MiB".
-func Size(bytes int64) string {
-	n, unit := float64(bytes)/1024, 0
-	for ; n >= 1024; unit++ {
-		n /= 1024
-	}
-	return fmt.Sprintf("%.1f %ciB", n, "KMGTPE"[unit])
-}
-
 func date(t time.Time) string { return t.UTC().Format("2006-01-02 at 15:04 UTC") }

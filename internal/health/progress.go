@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
+	"diskv/internal/bytesize"
 	"diskv/internal/state/cold"
 )
 
@@ -50,14 +51,14 @@ type Copy struct {
 // String completes a sentence about the member.
 func (c Copy) String() string {
 	if c.Bytes >= c.Total {
-		return "loads a snapshot of " + Size(c.Total)
+		return "loads a snapshot of " + bytesize.Format(c.Total)
 	}
-	text := fmt.Sprintf("copies a snapshot: %s of %s (%d %%)", Size(c.Bytes), Size(c.Total), 100*c.Bytes/c.Total)
+	text := fmt.Sprintf("copies a snapshot: %s of %s (%d %%)", bytesize.Format(c.Bytes), bytesize.Format(c.Total), 100*c.Bytes/c.Total)
 	if c.Throughput <= 0 {
 		return text
 	}
 	seconds := min((c.Total-c.Bytes+c.Throughput-1)/c.Throughput, math.MaxInt32)
-	return fmt.Sprintf("%s, %s/s, about %v left", text, Size(c.Throughput), time.Duration(seconds)*time.Second)
+	return fmt.Sprintf("%s, %s/s, about %v left", text, bytesize.Format(c.Throughput), time.Duration(seconds)*time.Second)
 }
 
 // Stall returns Hung or Behind for a member that runs, but does not count, and otherwise nothing. Either facts may be nil.
@@ -81,9 +82,9 @@ const stopNobody = "Do not stop another member meanwhile."
 // progress explains the obstacles that a member reports of itself.
 func (j *judge) progress(m *Member) {
 	p := &m.Facts.Progress
-	lacks := Size(p.CopyLacks)
+	lacks := bytesize.AtLeast(p.CopyLacks)
 	if p.ToKeepUp > 0 && !p.FitsInPlace {
-		lacks = Size(max(p.CopyLacks, m.Facts.spaceToFree()))
+		lacks = bytesize.AtLeast(max(p.CopyLacks, m.Facts.spaceToFree()))
 	}
 	cannotCopy := "cannot copy the data of its group, because its disk lacks " + lacks
 	free := fmt.Sprintf("%s on the disk of %s, or enlarge it. %s", lacks, m.place(), stopNobody)
@@ -170,7 +171,7 @@ func (j *judge) laggards(leader *Member) {
 			}
 			if m.Facts != nil && m.Facts.LacksSpace() {
 				lag = "is behind and low on disk space"
-				next = fmt.Sprintf("Free at least %s on the disk of %s. ", Size(m.Facts.spaceToFree()), m.place())
+				next = fmt.Sprintf("Free at least %s on the disk of %s. ", bytesize.AtLeast(m.Facts.spaceToFree()), m.place())
 			}
 			j.findAt(m, j.weigh(memberBehind), lag+", so it cannot stand in for another member", next+stopNobody)
 		}

@@ -18,9 +18,9 @@ func TestTheLeaderSpeaksForAHungMemberWithoutAReport(t *testing.T) {
 
 func TestProgressOfACopy(t *testing.T) {
 	for text, c := range map[string]Copy{
-		"copies a snapshot: 0.0 KiB of 4.0 GiB (0 %)":                                {0, 4 << 30, 0},
-		"copies a snapshot: 1.0 GiB of 4.0 GiB (25 %), 32.0 MiB/s, about 1m36s left": {1 << 30, 4 << 30, 32 << 20},
-		"loads a snapshot of 4.0 GiB":                                                {4 << 30, 4 << 30, 32 << 20},
+		"copies a snapshot: 0 B of 4.0 GiB (0 %)":                                  {0, 4 << 30, 0},
+		"copies a snapshot: 1.0 GiB of 4.0 GiB (25 %), 32 MiB/s, about 1m36s left": {1 << 30, 4 << 30, 32 << 20},
+		"loads a snapshot of 4.0 GiB":                                              {4 << 30, 4 << 30, 32 << 20},
 	} {
 		require.Equal(t, text, c.String())
 	}
@@ -28,7 +28,7 @@ func TestProgressOfACopy(t *testing.T) {
 
 func TestALowMemberIsToldTheSpaceWithWhichItKeepsUp(t *testing.T) {
 	const low = "disk_free_bytes:1024 disk_min_free_bytes:9216 copy_error:full copy_lacking_bytes:2048 "
-	for toKeepUp, want := range map[string]string{"4096": "8.0 KiB", "10240": "10.0 KiB"} {
+	for toKeepUp, want := range map[string]string{"4096": "8.0 KiB", "10240": "10 KiB"} {
 		found := judged(serving("", low+"copy_bytes_to_keep_up:"+toKeepUp, ""))
 		require.Equal(t, "fault copy_fails and fault disk_full", kindsOf(found))
 		for _, f := range found {

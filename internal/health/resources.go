@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/bytesize"
 	"diskv/internal/state/sizing"
 )
 
@@ -73,7 +74,7 @@ func (j *judge) disk(m *Member) {
 	case d.SnapshotFailed:
 		j.findAt(m, snapshotFails, "cannot write a snapshot, so its log grows", "Check the disk of "+m.place()+". The log of the process has the error.")
 	case d.Free < m.Facts.NeededSpace():
-		j.findAt(m, diskSmall, fmt.Sprintf("has %s of free disk space, and needs %s", Size(d.Free), Size(m.Facts.NeededSpace())), "Free space on the disk, or enlarge it.")
+		j.findAt(m, diskSmall, fmt.Sprintf("has %s of free disk space, and needs %s", bytesize.Format(d.Free), bytesize.AtLeast(m.Facts.NeededSpace())), "Free space on the disk, or enlarge it.")
 	}
 	faster := "Look for other load on the disk of " + m.place() + ", or move --dir to a local SSD."
 	latency := fmt.Sprintf("fsync p50 %v, p99 %v", d.SyncP50, d.SyncP99)
@@ -100,7 +101,7 @@ func (j *judge) lowDisks() {
 	case len(low) > 0:
 		var next strings.Builder
 		for _, m := range low {
-			step := fmt.Sprintf("Free at least %s on the disk of %s.", Size(m.Facts.spaceToFree()), m.place())
+			step := fmt.Sprintf("Free at least %s on the disk of %s.", bytesize.AtLeast(m.Facts.spaceToFree()), m.place())
 			if m.Facts.Disk.LacksInodes {
 				step = freeInodes(m)
 			}
@@ -123,20 +124,20 @@ func (j *judge) memory(newest *Facts) {
 	manyScripts := m.Limit > 0 && m.Scripts > m.Limit/notableScripts
 	whenFull := next
 	if manyScripts { // only the first finding gives the next step
-		whenFull += " Scripts and functions take " + Size(m.Scripts) + " of it: SCRIPT FLUSH and FUNCTION DELETE free that."
+		whenFull += " Scripts and functions take " + bytesize.Format(m.Scripts) + " of it: SCRIPT FLUSH and FUNCTION DELETE free that."
 	}
 	switch {
 	case m.Full:
-		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+Size(m.Limit), whenFull)
+		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+bytesize.Format(m.Limit), whenFull)
 	case m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit):
-		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, Size(m.Used), Size(m.Limit)), whenFull)
+		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, bytesize.Format(m.Used), bytesize.Format(m.Limit)), whenFull)
 	}
 	if manyScripts {
-		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, Size(m.Scripts), Size(m.Limit)),
+		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, bytesize.Format(m.Scripts), bytesize.Format(m.Limit)),
 			"Pass changing values as arguments, not in the source. SCRIPT FLUSH and FUNCTION DELETE free the memory.")
 	}
 	if m.RepliesStuck {
-		j.find(repliesStuck, fmt.Sprintf("%s holds %s of replies that no proxy has acknowledged, so some writes through proxies wait", j.Name, Size(m.HeldReplies)),
+		j.find(repliesStuck, fmt.Sprintf("%s holds %s of replies that no proxy has acknowledged, so some writes through proxies wait", j.Name, bytesize.Format(m.HeldReplies)),
 			"Look for a proxy that has died or is cut off. After a minute, its replies give way to writes that have waited for 10 s. A higher memory limit holds more.")
 	}
 	if m.PausedIndexes > 0 {
@@ -153,7 +154,7 @@ func (j *judge) memoryOf(m *Member, newest *Facts) {
 	capacity := newest.capacity(room)
 	known := !newest.Values.On || data.Used > capacity/2 // little data says nothing about its kind
 	if m.Facts.Memory.OwnTooLow && !m.Facts.Shardmaster {
-		j.findAt(m, maxMemoryLow, "may exceed its --max-memory of "+Size(own)+" when it is full",
+		j.findAt(m, maxMemoryLow, "may exceed its --max-memory of "+bytesize.Format(own)+" when it is full",
 			fmt.Sprintf("Restart it with --max-memory %dMiB or more, so that the system does not kill it.", sizing.LeastHeld>>20))
 	}
 	fitting := j.having(func(f *Facts) bool { return sizing.Room(f.Memory.Own, level) > newest.resident() })

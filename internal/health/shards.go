@@ -3,6 +3,7 @@ package health
 import (
 	"fmt"
 
+	"diskv/internal/bytesize"
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
@@ -48,7 +49,7 @@ func (r *reader) misfit(i int) Misfit {
 }
 
 func (m Misfit) String() string {
-	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of %s for the move", m.Shard, m.Group, Size(m.Lacking), resource(m.OfDisk))
+	return fmt.Sprintf("shard %d cannot move, because group %d lacks %s of %s for the move", m.Shard, m.Group, bytesize.AtLeast(m.Lacking), resource(m.OfDisk))
 }
 
 // remedy returns the next step.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/bytesize"
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/sizing"
@@ -81,7 +82,7 @@ func (f *Facts) diskAdvice() string {
 	if !f.MayUseDisk() || capped || !sizing.GainsFromDisk(m.Used, f.Values.Sparable) {
 		return ""
 	}
-	return fmt.Sprintf(" With %s, the same memory holds about %s of such data.", TurnOnValues, Size(sizing.Capacity(m.Room, m.Used, m.Used-f.Values.Sparable)))
+	return fmt.Sprintf(" With %s, the same memory holds about %s of such data.", TurnOnValues, bytesize.Format(sizing.Capacity(m.Room, m.Used, m.Used-f.Values.Sparable)))
 }
 
 // awaitsValue reports whether a member votes, but cannot execute the log without a value or a copy from the others.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/health"
+	"diskv/internal/bytesize"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
@@ -76,7 +76,7 @@ func (m *Metrics) NoteBackup(bytes int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.now = time.Now()
-	j.note(fmt.Sprint("backup ", j.now.UnixNano()), "A backup of %s was read.", health.Size(bytes))
+	j.note(fmt.Sprint("backup ", j.now.UnixNano()), "A backup of %s was read.", bytesize.Format(bytes))
 }
 
 // Disk reports whether a member has a new machine that does not vote yet. lostAt is the time at which

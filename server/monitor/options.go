@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/health"
+	"diskv/internal/bytesize"
 	"diskv/internal/state/groupopt"
 	"diskv/server/node"
 )
@@ -23,7 +23,7 @@ func (j *journal) compareOptions(s *node.Status) {
 // compareDataLimit notes a fall of the memory limit for the data.
 func (j *journal) compareDataLimit(s *node.Status) {
 	if s.MemoryRoom < j.last.MemoryRoom && !s.HeavyData {
-		j.note("room", "A member with less memory has lowered the data limit to %s.", health.Size(s.MemoryRoom)).Fault = true
+		j.note("room", "A member with less memory has lowered the data limit to %s.", bytesize.Format(s.MemoryRoom)).Fault = true
 	}
 }
 

@@ -32,7 +32,6 @@ func Usage(format string, args ...any) error { return UsageError{Err: fmt.Errorf
 func Root(root *cobra.Command) *cobra.Command {
 	Parent(root, manualCommand())
 	root.SilenceUsage, root.SilenceErrors = true, true
-	root.CompletionOptions = cobra.CompletionOptions{DisableDefaultCmd: true}
 	root.SetHelpCommand(&cobra.Command{Hidden: true, Use: "no-help"})
 	root.SetFlagErrorFunc(flagError)
 	return root

@@ -63,6 +63,10 @@ func (p *Program) Execute(ctx context.Context, root *cobra.Command, args []strin
 	root.SetIn(p.In)
 	root.SetOut(p.Out)
 	root.SetErr(p.Err)
+	root.InitDefaultCompletionCmd()
+	if completion, _, err := root.Find([]string{"completion"}); err == nil && completion != root {
+		Parent(completion) // cobra would answer an unknown shell with its help, which the shell would then run
+	}
 	cmd, err := root.ExecuteContextC(ctx)
 	if p.OwnHelp && cmd != nil {
 		p.help = cmd.CommandPath()

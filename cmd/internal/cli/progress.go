@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"time"
+
+	"diskv/internal/bytesize"
 )
 
 const (
@@ -19,7 +21,7 @@ const (
 // Progress returns a function that shows progress on standard error, and one that removes
 // the progress bar. A negative total is unknown.
 func (p *Program) Progress() (draw func(done, total int64), remove func()) {
-	return p.progress("read", Size)
+	return p.progress("read", bytesize.Format)
 }
 
 // CountProgress is Progress for things other than bytes.
@@ -108,17 +110,4 @@ func (b *bar) remove() {
 	if !b.drawn.IsZero() {
 		_, _ = fmt.Fprint(b.out, "\r\x1b[K")
 	}
-}
-
-// Size formats a number of bytes.
-func Size(n int64) string {
-	switch {
-	case n >= 10<<30:
-		return fmt.Sprintf("%d GiB", n>>30)
-	case n >= 10<<20:
-		return fmt.Sprintf("%d MiB", n>>20)
-	case n >= 10<<10:
-		return fmt.Sprintf("%d KiB", n>>10)
-	}
-	return fmt.Sprintf("%d bytes", n)
 }

@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 
+	"diskv/internal/bytesize"
 	"diskv/internal/sys/input"
 )
 
@@ -57,7 +58,7 @@ func readSmall(path string) (string, error) {
 	defer f.Close()
 	content, err := io.ReadAll(io.LimitReader(f, maxSecretBytes+1))
 	if len(content) > maxSecretBytes {
-		return "", Usage("%s has more than %s: give the right file", path, Size(maxSecretBytes))
+		return "", Usage("%s has more than %s: give the right file", path, bytesize.Format(maxSecretBytes))
 	}
 	return string(content), err
 }

@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
+	"golang.org/x/term"
 )
 
 // TerminalWidth returns the number of columns of the terminal w. ok is false if w is not a
@@ -19,11 +19,8 @@ func TerminalWidth(w io.Writer) (columns int, ok bool) {
 	if !isFile {
 		return 0, false
 	}
-	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
-	if err != nil {
-		return 0, false
-	}
-	return int(size.Col), true
+	columns, _, err := term.GetSize(int(f.Fd()))
+	return columns, err == nil
 }
 
 func isTerminal(w io.Writer) bool {

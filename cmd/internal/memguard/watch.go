@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/sys/cgroup"
 	"diskv/internal/sys/memneed"
 	"diskv/internal/sys/pod"
@@ -125,9 +125,9 @@ func (w *watch) free(s scope) int64 {
 
 // refusal returns the error for a measurement that is short.
 func (w *watch) refusal(m measurement) error {
-	need := "more than " + cli.Size(m.own)
+	need := "more than " + bytesize.Format(m.own)
 	if peak, ok := w.forecast.Peak(); ok {
-		need = "about " + cli.Size(peak/4*5) // with the collector's share
+		need = "about " + bytesize.Format(peak/4*5) // with the collector's share
 	}
 	where, remedy := "this machine", "on a machine with more free memory"
 	if m.scope.dir != "" {
@@ -138,7 +138,7 @@ func (w *watch) refusal(m measurement) error {
 		remedy = "on a machine or in a container without a member"
 	}
 	return fmt.Errorf("not enough memory: this command needs %s, but can have only %s in %s; it has not finished, so run it again %s, or add --%s",
-		need, cli.Size(m.budget), where, remedy, overrideFlag)
+		need, bytesize.Format(m.budget), where, remedy, overrideFlag)
 }
 
 // refuseInPod returns an error if the tool runs beside a member whose address is that of a pod.

@@ -79,7 +79,7 @@ func TestToolGivesWayToAGrowingMember(t *testing.T) {
 	s.pod(800, 200).process("7", "0::/pod/member", 600, "diskvd")
 	m := w.measure()
 	require.True(t, m.short())
-	require.EqualError(t, w.refusal(m), "not enough memory: this command needs about 487 MiB, but can have only 176 MiB in its cgroup or container "+
+	require.EqualError(t, w.refusal(m), "not enough memory: this command needs about 488 MiB, but can have only 176 MiB in its cgroup or container "+
 		"beside the member with process id 7; it has not finished, so run it again on a machine or in a container without a member, or add --ignore-memory")
 
 	delete(s.MapFS, "proc/7/status")

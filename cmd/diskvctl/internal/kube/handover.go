@@ -17,9 +17,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
+	"diskv/internal/bytesize"
 	"diskv/internal/sys/sockets"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
@@ -120,7 +120,7 @@ func (h *Handover) checkSpace() error {
 	}
 	free, err := cmp.Or(h.fs, vfs.OS).FreeBytes(h.Dir)
 	if needed := info.Size() + smallFiles; err == nil && free < needed {
-		return fmt.Errorf("the volume lacks %s for the new group's data beside the old: grow it, see docs/kubernetes.md#grow-a-volume", cli.Size(needed-free))
+		return fmt.Errorf("the volume lacks %s for the new group's data beside the old: grow it, see docs/kubernetes.md#grow-a-volume", bytesize.AtLeast(needed-free))
 	}
 	return err
 }

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 )
@@ -37,7 +37,7 @@ func (c *Change) CheckData(data int64) error {
 		const mebibyte = 1 << 20
 		needed := sizing.Needed(data, release.Current) / 9 * 10
 		return fmt.Errorf("the data takes %s, so a member with a memory limit of %s could not start: set resources.limits.memory to at least %dMi, or delete data first",
-			cli.Size(data), c.MemoryLimit, needed/mebibyte+1)
+			bytesize.Format(data), c.MemoryLimit, needed/mebibyte+1)
 	}
 	return nil
 }

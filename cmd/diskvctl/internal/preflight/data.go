@@ -6,7 +6,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/cmd/diskvctl/internal/remote"
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/health"
 	"diskv/internal/state/sizing"
 )
@@ -77,7 +77,7 @@ func examineMemory(data *importer.Report, g *side) []Finding {
 		needed -= data.Sparable
 	}
 	lackingDisk := importer.Memory{Groups: []*health.Facts{facts}}.LackingDisk(data)
-	text := fmt.Sprintf("the data needs %s, and the group's data limit is %s", cli.Size(needed), cli.Size(room))
+	text := fmt.Sprintf("the data needs %s, and the group's data limit is %s", bytesize.Format(needed), bytesize.Format(room))
 	raise := func(bytes int64) string { // the data grows
 		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, sizing.LevelOf(g.info["feature_level"]))>>20+1)
 	}
@@ -87,9 +87,9 @@ func examineMemory(data *importer.Report, g *side) []Finding {
 	case needed > room:
 		return []Finding{found(Stop, raise(needed), "%s", text)}
 	case needed+own > room && g.info["source_state"] == "":
-		return []Finding{found(Stop, "delete them, or "+raise(needed+own), "%s, but its own keys take %s until the copy is whole", text, cli.Size(own))}
+		return []Finding{found(Stop, "delete them, or "+raise(needed+own), "%s, but its own keys take %s until the copy is whole", text, bytesize.Format(own))}
 	case lackingDisk > 0 && g.info["source_state"] == "":
-		return []Finding{found(Stop, "free some, or enlarge its disks", "the group lacks %s of disk space for the values", cli.Size(lackingDisk))}
+		return []Finding{found(Stop, "free some, or enlarge its disks", "the group lacks %s of disk space for the values", bytesize.AtLeast(lackingDisk))}
 	case limit == 0 || data.Memory <= limit:
 		return []Finding{found(OK, "", "%s", text)}
 	}
@@ -97,5 +97,5 @@ func examineMemory(data *importer.Report, g *side) []Finding {
 	if g.info["maxmemory_policy"] == "noeviction" {
 		effect = "refuse writes"
 	}
-	return []Finding{found(Warn, "raise maxmemory", "%s, but with its maxmemory of %s it would %s after the switch", text, cli.Size(limit), effect)}
+	return []Finding{found(Warn, "raise maxmemory", "%s, but with its maxmemory of %s it would %s after the switch", text, bytesize.Format(limit), effect)}
 }

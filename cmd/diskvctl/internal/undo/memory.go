@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"diskv/cmd/diskvctl/internal/importer"
-	"diskv/cmd/internal/cli"
+	"diskv/internal/bytesize"
 	"diskv/internal/health"
 	"diskv/kv"
 	"diskv/shard"
@@ -178,7 +178,7 @@ func (w *writer) checkDemand(g *liveGroup, d demand) error {
 		return nil
 	}
 	if free := unevicted(g, d); w.protects(g) && d.peak > free {
-		return fmt.Errorf("the former values need %s, and %s would evict other keys after %s: allow that with --force, or %s", cli.Size(d.peak), name, cli.Size(free), memoryRemedy)
+		return fmt.Errorf("the former values need %s, and %s would evict other keys after %s: allow that with --force, or %s", bytesize.Format(d.peak), name, bytesize.Format(free), memoryRemedy)
 	}
 	memory := importer.Memory{Groups: []*health.Facts{g.facts}}
 	free := memory.Free(d.data())
@@ -186,10 +186,10 @@ func (w *writer) checkDemand(g *liveGroup, d demand) error {
 		free = limits.Limit
 	}
 	if d.peak > free {
-		return fmt.Errorf("the former values need %s, and %s has only %s of free memory: %s", cli.Size(d.peak), name, cli.Size(free), memoryRemedy)
+		return fmt.Errorf("the former values need %s, and %s has only %s of free memory: %s", bytesize.Format(d.peak), name, bytesize.Format(free), memoryRemedy)
 	}
 	if lacking := memory.LackingDisk(d.data()); lacking > 0 {
-		return fmt.Errorf("%s lacks %s of disk space for the former values: free some, or enlarge its disks", name, cli.Size(lacking))
+		return fmt.Errorf("%s lacks %s of disk space for the former values: free some, or enlarge its disks", name, bytesize.Format(lacking))
 	}
 	return nil
 }
