@@ -68,30 +68,41 @@ var caseUsers = map[string]int{
 // Each release of Go knows more characters, so members of different builds would differ. Package quoted has a %q
 // without tables, and kv/internal/search/text its own classes and cases of characters.
 func TestLoggedCodeUsesNoUnicodeTables(t *testing.T) {
-	all := goFiles(t)
-	logged := []string{"kv", "shard/master"}
-	for i := 0; i < len(logged); i++ {
-		for name, f := range all[logged[i]] {
-			for _, imported := range importPaths(t, f) {
-				if dir, own := strings.CutPrefix(imported, module+"/"); own && !slices.Contains(logged, dir) {
-					logged = append(logged, dir)
-				}
-			}
-			if uses := tableUses(f); tableUsers[name] == "" && len(uses) > 0 {
-				t.Errorf("%s uses %s, which follows the Unicode tables of Go: use internal/quoted, or %%+q", name, strings.Join(uses, " and "))
-			}
-			if n := caseUses(f); tableUsers[name] == "" && n > caseUsers[name] {
-				t.Errorf("%s has %d calls that follow the cases of Go's Unicode tables: convert only ASCII, or see caseUsers", name, n)
-			}
+	logged := loggedFiles(t)
+	for name, f := range logged {
+		if uses := tableUses(f); tableUsers[name] == "" && len(uses) > 0 {
+			t.Errorf("%s uses %s, which follows the Unicode tables of Go: use internal/quoted, or %%+q", name, strings.Join(uses, " and "))
+		}
+		if n := caseUses(f); tableUsers[name] == "" && n > caseUsers[name] {
+			t.Errorf("%s has %d calls that follow the cases of Go's Unicode tables: convert only ASCII, or see caseUsers", name, n)
 		}
 	}
-	require.Contains(t, logged, "kv/internal/search/query")
+	all := goFiles(t)
 	for name := range tableUsers {
 		require.Contains(t, all[path.Dir(name)], name)
 	}
 	for name := range caseUsers {
 		require.Contains(t, all[path.Dir(name)], name)
 	}
+}
+
+// loggedFiles returns the files of the state machines, and of all that they import, by name.
+func loggedFiles(t *testing.T) map[string]*ast.File {
+	t.Helper()
+	all, files := goFiles(t), map[string]*ast.File{}
+	logged := []string{"kv", "shard/master"}
+	for i := 0; i < len(logged); i++ {
+		for name, f := range all[logged[i]] {
+			files[name] = f
+			for _, imported := range importPaths(t, f) {
+				if dir, own := strings.CutPrefix(imported, module+"/"); own && !slices.Contains(logged, dir) {
+					logged = append(logged, dir)
+				}
+			}
+		}
+	}
+	require.Contains(t, logged, "kv/internal/search/query")
+	return files
 }
 
 func TestUsesOfTablesAreSeen(t *testing.T) {
