@@ -7,6 +7,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
+
+	"diskv/internal/release"
 )
 
 // From Redis 8.8 on, a JSON document is one string of CBOR (RFC 8949), in which an array of numbers may be a tag and
@@ -49,7 +51,7 @@ func (d *decoding) laterDocument(m *Module) Value {
 		d.foreign = ForeignError(fmt.Sprintf("JSON documents of version %d", m.Version))
 		return Value{}
 	}
-	text, err := textOfCBOR(m.Items[0].Text, d.budget)
+	text, err := textOfCBOR(m.Items[0].Text, d.level, d.budget)
 	switch {
 	case errors.Is(err, ErrBudget):
 		d.fail(err)
@@ -61,8 +63,8 @@ func (d *decoding) laterDocument(m *Module) Value {
 	return Value{Kind: KindModule, Module: &Module{Name: m.Name, Version: DocumentText, Items: []ModuleItem{{Tag: ModuleText, Text: text}}}}
 }
 
-func textOfCBOR(encoded []byte, budget Budget) ([]byte, error) {
-	r := cborReader{reader: reader{decoding: &decoding{budget: budget}, rest: encoded}}
+func textOfCBOR(encoded []byte, level release.Level, budget Budget) ([]byte, error) {
+	r := cborReader{reader: reader{decoding: &decoding{budget: budget, level: level}, rest: encoded}}
 	r.item(0)
 	r.require(len(r.rest) == 0)
 	return r.text, r.err
@@ -192,6 +194,9 @@ func (r *cborReader) simple(n, width uint64) {
 func (r *cborReader) fraction(f float64, bits int) {
 	r.require(!math.IsInf(f, 0) && !math.IsNaN(f))
 	r.spend(workFraction)
+	if r.level < release.EvenFloatDigits && r.formerDigits(f, bits) {
+		return
+	}
 	start := len(r.text)
 	r.text = strconv.AppendFloat(r.text, f, 'g', -1, bits)
 	if !bytes.ContainsAny(r.text[start:], ".e") {

@@ -52,8 +52,19 @@ func TestAnUnreadableDocumentCostsOnlyItsKey(t *testing.T) {
 		_, err := DecodeInParts(v.Encode(), release.Current, unlimited{}, nil)
 		require.ErrorAs(t, err, new(ForeignError), "%x", v.Module.Items[0].Text)
 	}
-	_, err := textOfCBOR(append(golden.Hex("d840 59 1000"), make([]byte, 4096)...), new(allowance(10_000)))
+	_, err := textOfCBOR(append(golden.Hex("d840 59 1000"), make([]byte, 4096)...), release.Current, new(allowance(10_000)))
 	require.ErrorIs(t, err, ErrBudget)
+}
+
+func TestOldLogsKeepTheDigitsOfTheirGo(t *testing.T) {
+	v := documentOf(4, golden.Hex("d855 4c 00008039 000080b9 9a99993e"))
+	for level, want := range map[release.Level]string{
+		release.Sixth: "[0.00024414063,-0.00024414063,0.3]", release.Seventh: "[0.00024414062,-0.00024414062,0.3]",
+	} {
+		got, err := DecodeInParts(v.Encode(), level, unlimited{}, nil)
+		require.NoError(t, err)
+		require.Equal(t, documentOf(3, []byte(want)), got)
+	}
 }
 
 func FuzzCBOR(f *testing.F) {
@@ -61,7 +72,7 @@ func FuzzCBOR(f *testing.F) {
 		f.Add(golden.Hex(encoded))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if text, err := textOfCBOR(b, new(allowance(1<<20))); err == nil {
+		if text, err := textOfCBOR(b, release.Current, new(allowance(1<<20))); err == nil {
 			require.True(t, json.Valid(text), "%s", text)
 		}
 	})
