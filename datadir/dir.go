@@ -64,6 +64,7 @@ type Dir struct {
 	unreadID error // of the read of IDENTITY, if id is only a guess
 
 	small       smallFiles
+	libraries   droppedLibraries
 	newest      newestSnapshot
 	values      *valueFiles
 	receiving   receiving                            // see WriteSnapshot
@@ -105,6 +106,7 @@ func Open(o Options) (*Dir, error) {
 	for _, f := range d.small.all() {
 		f.adopt(d.fs)
 	}
+	d.countLibraries()
 	err = d.releaseReserve()
 	if err != nil {
 		err = fmt.Errorf("data directory: %w", err)

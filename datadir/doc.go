@@ -9,7 +9,7 @@
 //	LOCK          locked by the process that uses the directory
 //	wal/          the log
 //	snapshot/     snapshots, and the value files that they name
-//	quarantine/   damaged data, cut ends of the log, and the files from before a conversion
+//	quarantine/   damaged data, cut ends of the log, dropped function libraries, and the files from before a conversion
 //
 // A node opens the directory and loads its replica from it:
 //

@@ -37,6 +37,9 @@ func (d *Dir) SaveSnapshot(task *replica.SnapshotTask, ended <-chan struct{}) (r
 
 func (d *Dir) saveSnapshot(fsys vfs.FS, task *replica.SnapshotTask, ended <-chan struct{}) (replica.SnapshotInfo, error) {
 	defer d.values.Settle() // the replica takes no other image for a snapshot before this one has ended
+	if err := d.SaveLibraries(nil); err != nil {
+		return replica.SnapshotInfo{}, err
+	}
 	if err := d.roomFor(task.Image); err != nil {
 		return replica.SnapshotInfo{}, err
 	}

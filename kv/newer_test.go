@@ -101,6 +101,20 @@ func TestLibrariesAreEqualOnAllMembersAfterANewLevel(t *testing.T) {
 	m.expect("FCALL v459268 0", "7.2.4")
 }
 
+func TestARiseHandsOutTheLibrariesThatItDrops(t *testing.T) {
+	const picky = "#!lua name=picky\nif redis.REDIS_VERSION ~= '7.0.0' then missing() end redis.register_function('f', function() return 1 end)"
+	m := newMachine(t)
+	m.expect(fmt.Sprintf("FUNCTION LOAD %q", picky), "picky", `FUNCTION LOAD "#!lua name=sound\nredis.register_function('g', function() return 2 end)"`, "sound")
+	m.store.RaiseLevel(release.Second)
+	m.store.RaiseLevel(release.Current)
+	m.expect("FCALL f 0", "Function not found", "FCALL g 0", ":2")
+	dropped := m.store.TakeDroppedLibraries()
+	require.Len(t, dropped, 1)
+	require.Equal(t, []string{"picky", picky}, []string{dropped[0].Name, dropped[0].Source})
+	require.ErrorContains(t, dropped[0].Cause, "missing")
+	require.Empty(t, m.store.TakeDroppedLibraries())
+}
+
 func TestClockOfScriptsIsEqualOnAllMembers(t *testing.T) {
 	m := secondMachine(t)
 	reply := m.do(`EVAL "local n = 0 while os.clock() < 0.002 do n = redis.call('incr', 'n') end return {n, os.clock() * 1e9}" 0`)

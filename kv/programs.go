@@ -86,6 +86,23 @@ func (s *Store) Programs() ProgramCounts {
 	}
 }
 
+// DroppedLibrary is a function library that a rise of the level has removed, because it fails to load at that level.
+type DroppedLibrary = program.Dropped
+
+// reloadLibraries loads the libraries at a new level.
+func (s *Store) reloadLibraries() {
+	reloaded, dropped := s.programs.Reloaded(&s.scripting.engine, s.level)
+	s.programs = reloaded
+	s.scripting.dropped = append(s.scripting.dropped, dropped...)
+}
+
+// TakeDroppedLibraries removes and returns the libraries that rises have dropped. No image has them, so the caller must save them.
+func (s *Store) TakeDroppedLibraries() []DroppedLibrary {
+	dropped := s.scripting.dropped
+	s.scripting.dropped = nil
+	return dropped
+}
+
 // ProgramChanges is a part of a group's history of libraries and loaded scripts.
 type ProgramChanges struct {
 	Encoded []byte // for [Store.MergeCommand] of another group

@@ -34,6 +34,8 @@ type scripting struct {
 	host     scriptHost // of the present run
 	runTime  int64      // TIME of the present run; 0 before the first call
 
+	dropped []DroppedLibrary // by rises of the level, until somebody takes them
+
 	lent      int64 // free memory for the compiled forms, in bytes
 	hasLender bool  // somebody calls LendToScripts
 

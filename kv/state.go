@@ -172,7 +172,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 	}
 	s.level = l
 	s.caches.reads.forget()
-	s.programs = s.programs.Reloaded(&s.scripting.engine, l)
+	s.reloadLibraries()
 	s.sharePrograms()
 	s.shareForward()
 }

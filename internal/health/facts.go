@@ -45,6 +45,8 @@ type Facts struct {
 	Overridden groupopt.Values // the flags that the group overrides
 	// IgnoredLines names the lines of the config file that a start with an empty disk has not applied, and that differ from the group.
 	IgnoredLines string
+	// DroppedLibraries counts the saved sources of function libraries that a rise of the level has removed.
+	DroppedLibraries int64
 }
 
 // Files describes the checks and repairs of a member's files.
@@ -210,6 +212,7 @@ func (r *reader) facts() *Facts {
 		Progress: r.progress(), Memory: r.memory(), Values: r.values(), Source: r.source(), Move: r.move(), Shards: r.shards(), Deletions: r.deletions(),
 	}
 	f.IgnoredLines = r.text("config_lines_ignored")
+	f.DroppedLibraries = r.number("dropped_libraries")
 	for o := range groupopt.Count {
 		name := strings.ReplaceAll(o.String(), "-", "_")
 		f.Options[o] = r.text("option_" + name)

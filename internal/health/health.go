@@ -150,6 +150,7 @@ func (j *judge) ownFacts() {
 		j.memoryOf(m, newest)
 		j.clients(m)
 		j.archive(m)
+		j.droppedLibraries(m)
 	}
 	j.deletions()
 	j.shards()

@@ -79,6 +79,7 @@ var ownFindings = [][2]string{
 	{"member_max_memory:1000 member_max_memory_too_low:1", "warning max_memory_low"},
 	{"mem_held_replies:9 held_replies_stuck:1", "warning replies_stuck"},
 	{"search_indexes_paused:2", "fault indexes_paused"},
+	{"dropped_libraries:2", "warning libraries_dropped"},
 	{"password_file_ignored:1", "warning password_file_ignored"},
 	{"recent_command_over_limit:1", "warning commands_over_limit"},
 	{"certificate_expires_soon:1 certificate_expires:9", "warning certificate_expires"},

@@ -36,6 +36,7 @@ var (
 	oldCopy             = Kind{"old_copy", CheckMembers, Fault, AtRisk}
 	optionsDiffer       = Kind{"options_differ", CheckMembers, Note, Healthy}
 	passwordFileIgnored = Kind{"password_file_ignored", CheckMembers, Warning, Healthy}
+	librariesDropped    = Kind{"libraries_dropped", CheckMembers, Warning, Healthy}
 	diskLost            = Kind{"disk_lost", CheckLosses, Warning, Healthy}
 	clocksDiffer        = Kind{"clocks_differ", CheckClock, Advice, Healthy}
 	versionsDiffer      = Kind{"versions_differ", CheckVersions, Advice, Healthy}

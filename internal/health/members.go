@@ -227,6 +227,14 @@ func (j *judge) agreement(witness *Member) {
 	}
 }
 
+// droppedLibraries reports the function libraries that a rise of the level has removed, until their saved sources are deleted.
+func (j *judge) droppedLibraries(m *Member) {
+	if n := m.Facts.DroppedLibraries; n > 0 {
+		j.findAt(m, librariesDropped, "has saved "+count(n, "function library", "function libraries")+" that the group has removed at a rise of its feature level",
+			"The sources are in quarantine/libraries of "+m.place()+", and its log says why they fail to load. Correct and load each one, and then delete its file at each member.")
+	}
+}
+
 // sharedOptions compares the options of the members with those of their group.
 func (j *judge) sharedOptions() {
 	for m := range j.answering {

@@ -69,6 +69,7 @@ func (w *diskWorker) close() {
 // worker keeps the order of its tasks.
 func (n *Node) carryOutDisk(out replica.Output) {
 	n.noteActivity(len(out.Records) + len(out.Replies))
+	n.saveDroppedLibraries()
 	if len(out.Fetches) > 0 {
 		n.fetchers.add(out.Fetches)
 	}

@@ -23,6 +23,7 @@ func (n *Node) watchResources() {
 		}
 		known = err == nil
 		n.RenewObstacle()
+		n.dir.RecountLibraries()
 		verified, values := n.guard.Verified()
 		n.inbox.put(func(r *replica.Replica) {
 			r.FilesVerified(verified, values)

@@ -208,24 +208,30 @@ func (p *Set) flushLibraries() {
 	p.memory[library] = 0
 }
 
+// Dropped is a library that fails to load at a new feature level.
+type Dropped struct {
+	Name, Source string
+	Cause        error
+}
+
 // Reloaded runs the body of each library in the dialect of a new feature level, as every later
-// restore will. A body may depend on the version of Redis. If it fails now, its library goes.
-func (p *Set) Reloaded(engine *Engine, level release.Level) *Set {
-	before := p
-	p = p.clone()
-	p.flushLibraries()
-	ordered.Of(before.libraries).Ascend(func(old named[*script.Library]) bool {
-		budget, next := script.Allowance(Heaviest), p.clone()
-		l, err := engine.At(level).Load(old.value.Source, nil, &budget, Rules(level))
+// restore will. A body may depend on the version of Redis. If it fails now, the result lacks its library.
+func (p *Set) Reloaded(engine *Engine, level release.Level) (_ *Set, dropped []Dropped) {
+	reloaded := p.clone()
+	reloaded.flushLibraries()
+	for old := range p.Libraries {
+		budget, next := script.Allowance(Heaviest), reloaded.clone()
+		l, err := engine.At(level).Load(old.Source, nil, &budget, Rules(level))
+		if err == nil {
+			err = next.addLibrary(l, level)
+		}
 		if err != nil {
-			return true
+			dropped = append(dropped, Dropped{old.Name, old.Source, err})
+			continue
 		}
-		if err := next.addLibrary(l, level); err == nil {
-			p = next
-		}
-		return true
-	})
-	return p
+		reloaded = next
+	}
+	return reloaded, dropped
 }
 
 // Script returns the script with a SHA in lower case, or nil. Only [Compiled.Runnable] lets it run.

@@ -520,6 +520,7 @@ func (s *Service) infoDiskv(w *strings.Builder, st node.Status) {
 	case paxos.ServicePlain:
 		field(w, "sessions", st.Sessions)
 	}
+	field(w, "dropped_libraries", s.Node.Dir().SavedLibraries())
 	s.infoCertificate(w)
 	if s.Host.PasswordFileIgnored() {
 		field(w, "password_file_ignored", 1)
