@@ -92,8 +92,8 @@ func TestExportsAreListed(t *testing.T) {
 func TestExportsAreSeen(t *testing.T) {
 	sources := make(map[string][]*ast.File)
 	for path, source := range map[string]string{
-		"diskv/cmd/tool":       `package main; func Run() {}`,
-		"diskv/low": `package low; type T struct{ F int }; func (*T) M() {}; func Hidden() {}`,
+		"diskv/cmd/tool": `package main; func Run() {}`,
+		"diskv/low":      `package low; type T struct{ F int }; func (*T) M() {}; func Hidden() {}`,
 		"diskv/wal": `package wal; import "diskv/low"
 			const C, c = 1, 2
 			var V S
