@@ -31,7 +31,6 @@ type Cluster struct {
 var combiners = map[string]func(Cluster, [][]byte) resp.Value{
 	"dbsize": Cluster.count, "flushall": Cluster.flush, "flushdb": Cluster.flush,
 	"keys": Cluster.keys, "randomkey": Cluster.randomKey, "scan": Cluster.scan,
-	"cluster": Cluster.inShard,
 }
 
 // OnShard reports whether a request to the store is CLUSTER COUNTKEYSINSLOT or GETKEYSINSLOT. The slot map may show that shard at any group.
@@ -39,6 +38,9 @@ func OnShard(spec *kv.Spec) bool { return spec.Name == "cluster" }
 
 // Run returns the reply to a valid command on all keys. It covers every shard, or is an error.
 func (c Cluster) Run(spec *kv.Spec, args [][]byte) resp.Value {
+	if OnShard(spec) {
+		return c.inShard(args)
+	}
 	if combine := combiners[spec.Name]; combine != nil {
 		return combine(c, args)
 	}
