@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/origin"
+	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -481,11 +482,20 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 	}
 }
 
+// choosesForward reports whether a command gives a sharded group the option with which it may found its cluster.
+func (m *machine) choosesForward(command []byte) bool {
+	is := func(forwards bool) bool { return bytes.Equal(command, kv.ForwardCommand(forwards).Append(nil)) }
+	return m.store.Sharded() && (is(true) || is(false))
+}
+
 // executedFirst checks a command of the store at the first member that applies it.
 func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte) {
 	n, s := m.node, paxos.Slot(m.slot)
 	switch {
 	case op == nil && (evicts(command) || renewsFeed(command) || feedsMessages(command) || switchesLeases(command) || switchesValues(command) || isCrossed(command) || bytes.Equal(command, addHeirUser)):
+		return
+	case op == nil && m.choosesForward(command):
+		c.w.mark("cluster: a group without a config logs its option forward")
 		return
 	case op == nil && proxied(command): // its application checks it
 		return
@@ -500,7 +510,7 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 		}
 		return
 	case op == nil:
-		c.w.fail("member %d applies in slot %d a command that no client sent", n.id, s)
+		c.w.fail("member %d applies in slot %d a command that no client sent: %q", n.id, s, command)
 	case sentBack(reply):
 		return
 	case wrongShard(reply):
