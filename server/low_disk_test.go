@@ -174,7 +174,7 @@ func TestAStubbornProducerTakesNoSlotsOfALowDisk(t *testing.T) {
 		g := startLowGroup(t)
 		c, leader := g.dial(0), g.dialLeader()
 		require.Equal(t, "3", c.do("RPUSH jobs a b c"))
-		produce := "EVAL redis.call('EXPIRE','jobs',999);return(redis.call('RPUSH','jobs',ARGV[1])) 0 " + strings.Repeat("x", 50_000)
+		produce := "EVAL redis.call('EXPIRE',KEYS[1],999);return(redis.call('RPUSH',KEYS[1],ARGV[1])) 1 jobs " + strings.Repeat("x", 50_000)
 		g.setFree(t, lowFree(), "SET k v", "-MISCONF ")
 		for i := range g.nodes {
 			producer, before := g.dial(i), number(t, leader.text("INFO diskv"), "slot_commit")

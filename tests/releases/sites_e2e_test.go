@@ -55,9 +55,13 @@ func read(t *testing.T, path ...string) string {
 	return strings.TrimSuffix(string(b), "\n")
 }
 
-// requireNames checks that no line of names.txt is missing today.
+// withdrawn has the names that no manual has shown, and whose end the changelog announces.
+var withdrawn = []string{"store info handovers_incoming", "store info handovers_outgoing"}
+
+// requireNames checks that no other line of names.txt is missing today.
 func requireNames(t *testing.T, dir string, today []string) {
 	t.Helper()
+	today = slices.Concat(today, withdrawn)
 	gone := slices.DeleteFunc(strings.Split(read(t, dir, "names.txt"), "\n"), func(name string) bool { return slices.Contains(today, name) })
 	assert.Empty(t, gone, "programs of users rely on these names")
 }

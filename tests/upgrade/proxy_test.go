@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -18,12 +19,13 @@ import (
 func TestAProxyServesTheMembersOfAnotherRelease(t *testing.T) {
 	eachReleaseWith(t, release.Revocations, func(t *testing.T, b builds) {
 		t.Helper()
-		t.Run("old members", func(t *testing.T) { outlastMember(t, b.present, b.old) })
-		t.Run("old proxy", func(t *testing.T) { outlastMember(t, b.old, b.present) })
+		t.Run("old members", func(t *testing.T) { outlastMember(t, b.present, b.old, release.Lacks(b.level, release.ResumedSubscribers)) })
+		t.Run("old proxy", func(t *testing.T) { outlastMember(t, b.old, b.present, false) })
 	})
 }
 
-func outlastMember(t *testing.T, proxy, members process.Programs) {
+// Members that keep no messages leave a subscriber with a gap, of which the present proxy must tell it.
+func outlastMember(t *testing.T, proxy, members process.Programs, hasGap bool) {
 	t.Helper()
 	g := process.StartGroup(t, process.Options{Binary: members.Server()})
 	sidecar, err := g.StartSidecarOf(process.Patiently(t), proxy.Server())
@@ -54,6 +56,13 @@ func outlastMember(t *testing.T, proxy, members process.Programs) {
 		job, err := worker.Receive()
 		require.NoError(t, err)
 		require.Equal(t, number, string(job.Elems[1].Str))
+		if n == 2 && hasGap {
+			_, err := subscriber.Do("PING")
+			require.Error(t, err)
+			require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+			subscriber = dial()
+			do(subscriber, "SUBSCRIBE", "news")
+		}
 		do(subscriber, "PING") // it has subscribed again
 		require.Equal(t, "1", do(writer, "PUBLISH", "news", number))
 		require.NoError(t, subscriber.SendRaw("", 1)) // it is owed a message
