@@ -169,13 +169,15 @@ func lastChange(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	if !c.Env.Sharded() {
-		c.Env.CountClusterRefusal(c, command.SlotOfOneLog, c.Args[1])
-	} else if c.Has(release.NoSlotsInClusters) {
+	if c.Env.Sharded() && c.Has(release.NoSlotsInClusters) {
 		c.Fail("ERR DISKV.SLOT is not allowed in a sharded cluster, where it would fall when the key moves: take fencing tokens from INCR {key}:token")
 		return
 	}
-	if it, found := c.Peek(c.Args[1]); found {
+	it, found := c.Peek(c.Args[1])
+	if !c.Env.Sharded() && !c.MustRetry { // the next run counts
+		c.Env.CountClusterRefusal(c, command.SlotOfOneLog, c.Args[1])
+	}
+	if found {
 		c.Out = resp.AppendInt(c.Out, int64(c.DB.LastChange(it)))
 	} else {
 		c.Out = resp.AppendNull(c.Out)
