@@ -133,6 +133,7 @@ func TestACopyWithoutRoomBesideTheOldKeysWaitsOnDisk(t *testing.T) {
 func TestASourceThatRestartsEmptyErasesNoStandby(t *testing.T) {
 	for name, restarted := range map[string]struct{ info, records string }{
 		"an empty copy":          {"role:master", ""},
+		"an AOF, and few keys":   {"uptime_in_seconds:0\r\nrdb_last_load_keys_loaded:0\r\naof_enabled:1\r\ndb0:keys=1,expires=0", "\x00\x03new\x01v"},
 		"writes after its start": {"uptime_in_seconds:0\r\nrdb_last_load_keys_loaded:0\r\naof_enabled:0", "\x00\x03new\x01v"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,7 +142,7 @@ func TestASourceThatRestartsEmptyErasesNoStandby(t *testing.T) {
 				c := g.dial(0)
 				require.Equal(t, "OK", c.do(source.replicaOf()))
 				source.accept()
-				source.copy("\x00\x01k\x01v")
+				source.copy("\x00\x01k\x01v\x00\x01l\x01v\x00\x01m\x01v")
 				source.wait()
 
 				require.NoError(t, source.conn.Close())

@@ -8,7 +8,6 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/resp"
@@ -22,10 +21,8 @@ const markBytes = 40
 
 // copy stages the RDB of a full sync, and lets it replace the data.
 func (c *connection) copy(at upstream.Position) error {
-	if c.info.startedEmptyAfter(time.UnixMilli(c.state.HeardAt)) {
-		if err := c.checkEmptied(at); err != nil {
-			return err
-		}
+	if err := c.checkRestart(at); err != nil {
+		return err
 	}
 	if c.indexes.expected {
 		_ = c.indexes.settle() // as close to the moment of the copy as possible
@@ -84,7 +81,7 @@ func (c *connection) stage(file io.Reader, at upstream.Position) error {
 		return final{fmt.Errorf("in the full copy, %w", err)}
 	}
 	if !s.hasData {
-		if err := c.checkEmptied(at); err != nil {
+		if err := c.checkEmptied(at, 0); err != nil {
 			return err
 		}
 	}
