@@ -217,3 +217,23 @@ func TestAClusterThatForwardsHasEachShardChannelInAllGroups(t *testing.T) {
 		}
 	})
 }
+
+func TestAGroupThatHasLeftClosesTheClientsOfARevokedPassword(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		first := securedGroup(t, 1)
+		operator := first.dial(0)
+		require.Equal(t, []string{"OK", "OK"}, operator.pipeline("ACL SETUSER app on >leaked +ping", "ACL SETUSER other on >pw +ping"))
+		c := first.convert()
+		second := c.grow(1)
+		leaked, other := second.dial(0), second.dial(0)
+		leaked.await("OK", "AUTH app leaked")
+		other.await("OK", "AUTH other pw")
+		c.change("LEAVE 2")
+		c.settle()
+
+		require.Equal(t, []string{"OK", "OK"}, operator.pipeline("ACL SETUSER other >further", "ACL SETUSER app resetpass >fresh"))
+		leaked.requireClosed()
+		require.Equal(t, "PONG", other.do("PING"))
+	})
+}
