@@ -271,3 +271,14 @@ func (r *Replica) Ready() (ok bool, why string) {
 	}
 	return true, ""
 }
+
+// Unapplied returns the commands that this member has accepted and not applied, such as the last ones before its start.
+func (r *Replica) Unapplied() (commands [][]byte) {
+	for s := r.core.Applied() + 1; s <= r.core.Last(); s++ {
+		if e, _ := r.core.Entry(s); e.Kind == paxos.KindBatch {
+			b, _ := ReadBatch(e.Value) // the acceptor has checked it
+			commands = append(commands, b.Commands...)
+		}
+	}
+	return commands
+}

@@ -55,6 +55,24 @@ func TestMemberRefillsBesideTheDumpOfRedis(t *testing.T) {
 	})
 }
 
+func TestOnlyANodeWithKeysRestartsBesideADump(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		g.Stop(0)
+		dump := leaveDump(t, g.Options[0].Dir, "dump.rdb")
+		require.ErrorContains(t, g.TryRun(0), dump+" holds data of Redis, which diskvd does not load")
+
+		require.NoError(t, os.Remove(dump))
+		g.Run(0)
+		dial(t, g.Addrs[0]).eventually("SET k v", "OK", true)
+		g.Stop(0)
+		leaveDump(t, g.Options[0].Dir, "dump.rdb")
+		g.Run(0)
+		dial(t, g.Addrs[0]).eventually("GET k", `"v"`, true)
+	})
+}
+
 func TestNoSaveSucceedsBesideAStaleDump(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

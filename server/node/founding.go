@@ -2,8 +2,14 @@ package node
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"diskv/datadir"
+	"diskv/internal/state/origin"
+	"diskv/internal/sys/input"
+	"diskv/kv"
+	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
 )
@@ -18,6 +24,36 @@ func CheckFounding(o *config.Options) error {
 		return errors.New(obstacle)
 	}
 	return nil
+}
+
+// checkEmptyStore refuses a single node without keys beside the data of a Redis. Somebody has put that there, as for a Redis, which
+// would load it.
+func (n *Node) checkEmptyStore() error {
+	if n.beganEmpty || n.opts.Service != paxos.ServicePlain || n.replica.Members().Voters != paxos.Only(n.dir.Identity().Index) {
+		return nil
+	}
+	if store := n.RecoveredStore(); store.Keys() > 0 || store.Source().Following() {
+		return nil
+	}
+	files := n.opts.RedisData()
+	if files == nil {
+		return nil
+	}
+	if slices.ContainsFunc(n.replica.Unapplied(), mayCreateKeys) {
+		return nil
+	}
+	move, source := files.MoveAside()
+	return fmt.Errorf("%s holds data of Redis, which diskvd does not load, and the store here has no keys. Move the data aside: %s ; "+
+		"then start diskvd again ; if that data is not outdated, load it with diskvctl import %s", files[0], move, input.ShellWord(source))
+}
+
+// mayCreateKeys reports whether a logged command comes from a client, and not from the member itself.
+func mayCreateKeys(logged []byte) bool {
+	if _, body, ok := origin.Cut(logged); ok {
+		logged = body
+	}
+	c, err := kv.DecodeCommand(logged)
+	return err == nil && c.User != kv.Member
 }
 
 // RenewObstacle tells a replica that was never in a group whether it may found one now.

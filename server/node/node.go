@@ -172,6 +172,9 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		err = n.connect()
 	}
 	if err == nil {
+		err = n.checkEmptyStore()
+	}
+	if err == nil {
 		n.alarm.timer, err = newTimer()
 	}
 	if err != nil {
