@@ -125,6 +125,8 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 		return
 	case q.slot != 0:
 		w.fail("%v is executed in slot %d, and was applied before, in slot %d", op, s, q.slot)
+	case q.passedBy != nil:
+		w.fail("member %d refuses %v before it has applied %v", q.at.id, q.passedBy, op)
 	case q.outcome != 0 && q.outcome != replica.Unknown:
 		w.fail("%v is executed in slot %d, after member %d has reported the outcome %d", op, s, q.at.id, q.outcome)
 	case q.pipe != nil && q.pipe.split:

@@ -32,7 +32,8 @@ type request struct {
 	ranAt     time.Duration // time of that execution
 	riders    []*rider
 	nextRider int
-	executed  bool // by its own process, so not in a snapshot that the process loaded
+	executed  bool       // by its own process, so not in a snapshot that the process loaded
+	passedBy  *operation // a later write that got its refusal first, which is right only if this one never runs
 
 	allow       *replica.Allowance // of a read
 	claimsEmpty bool               // of a wait: its timeout asks for a null

@@ -53,7 +53,11 @@ func (c *checker) refusedEarly(m *machine, query []byte) {
 	for _, earlier := range q.pipe.earlier {
 		c.w.mark("scripts: refusal waits for an earlier write")
 		applied := earlier.outcome != 0 || earlier.slot != 0 && earlier.slot <= slot
-		if !applied && !m.node.timedOut(op) {
+		switch {
+		case applied || m.node.timedOut(op):
+		case earlier.slot == 0: // the leader may have replaced it by an error, whose reply is on its way
+			earlier.passedBy = op
+		default:
 			c.w.fail("member %d refuses %v before it has applied %v", m.node.id, op, earlier.op)
 		}
 	}
