@@ -176,7 +176,9 @@ func TestAConfigFileCannotChangeTheScope(t *testing.T) {
 			require.NoError(t, os.WriteFile(g.opts[0].ConfigFile, []byte(line+"\n"), 0o600))
 			g.Run(0)
 			g.AwaitReady()
-			require.Equal(t, []string{"OK", `["forward" "yes"]`}, g.dial(0).pipeline("SET k v", "CONFIG GET forward"), line)
+			c := g.dial(0)
+			c.await("OK", "SET k v") // a member is ready before it has applied its config again
+			require.Equal(t, `["forward" "yes"]`, c.do("CONFIG GET forward"), line)
 		}
 	})
 }

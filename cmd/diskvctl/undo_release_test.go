@@ -190,6 +190,7 @@ func planScene(t *testing.T, scene int) (histories []*randomHistory, lines [][]s
 		h.told = append(h.told, "-")
 		h.proceed(s.plainConn, culprit)
 	}
+	culprit.send("SET in:last 1")    // since 0.8, a DEL of an absent key behind the last selected write is a conflict
 	s.send("SET end 1", "SET end 2") // the directory has all earlier writes as chosen
 	lines = make([][]string, len(histories))
 	for _, prefixes := range [][]string{nil, {"in:"}} {
