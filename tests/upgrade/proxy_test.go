@@ -19,7 +19,9 @@ import (
 func TestAProxyServesTheMembersOfAnotherRelease(t *testing.T) {
 	eachReleaseWith(t, release.Revocations, func(t *testing.T, b builds) {
 		t.Helper()
-		t.Run("old members", func(t *testing.T) { outlastMember(t, b.present, b.old, release.Lacks(b.level, release.ResumedSubscribers)) })
+		t.Run("old members", func(t *testing.T) {
+			outlastMember(t, b.present, b.old, release.Lacks(b.level, release.ResumedSubscribers))
+		})
 		t.Run("old proxy", func(t *testing.T) { outlastMember(t, b.old, b.present, false) })
 	})
 }
