@@ -92,6 +92,7 @@ func TestNoSaveSucceedsBesideAStaleDump(t *testing.T) {
 			}
 
 			require.NoError(t, os.Remove(stale))
+			require.Contains(t, c.text("INFO persistence"), "rdb_last_bgsave_status:err", "INFO must not wait for a disk")
 			require.Equal(t, "OK", c.do("SAVE"))
 			require.Contains(t, c.text("INFO persistence"), "rdb_last_bgsave_status:ok")
 		}

@@ -125,6 +125,7 @@ type Service struct {
 	backups    atomic.Int64  // running
 	lending    chan struct{} // has an element for each DISKV.BACKUP FILE at work
 	confirmed  confirmation
+	staleSince atomic.Int64              // Unix time of a stale file of Redis at the last look; 0: none
 	failing    atomicptr.To[atomic.Bool] // set during a FAILOVER, and true after its ABORT
 	inspecting iolock.Mutex              // held while DEBUG reads an image
 
@@ -134,6 +135,7 @@ type Service struct {
 // New returns the service of a member.
 func New(m Member) *Service {
 	s := &Service{Member: m, opts: m.Node.Options(), lending: make(chan struct{}, maxBackups)}
+	s.findStaleFiles()
 	return s
 }
 

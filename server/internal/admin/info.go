@@ -377,13 +377,12 @@ func (s *Service) infoPersistence(w *strings.Builder, st node.Status) {
 	if st.Saving {
 		current = int64((s.Node.Uptime() - st.Saves.Begun) / time.Second)
 	}
-	stale := s.staleFiles()
-	saves := okOr(!st.SavingFailed && stale == nil)
+	saves := okOr(!st.SavingFailed && s.staleSince.Load() == 0)
 	field(w, "loading", boolInt(st.Source.Copies.Awaited))
 	field(w, "async_loading", 0)
 	field(w, "rdb_changes_since_last_save", st.Unsaved)
 	field(w, "rdb_bgsave_in_progress", boolInt(st.Saving))
-	field(w, "rdb_last_save_time", s.lastSaved(st, stale))
+	field(w, "rdb_last_save_time", s.lastSaved(st))
 	field(w, "rdb_last_bgsave_status", saves)
 	field(w, "rdb_last_bgsave_time_sec", last)
 	field(w, "rdb_current_bgsave_time_sec", current)

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -37,29 +38,35 @@ func (s *Service) lastSave(c Conn, _ [][]byte) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
-	replyInt(c, s.lastSaved(st, s.staleFiles()))
+	s.findStaleFiles()
+	replyInt(c, s.lastSaved(st))
 }
 
 // lastSaved returns the Unix time of LASTSAVE. Backup scripts wait until it rises, also if nothing was new. Then they
 // copy the dump, so the time of a stale one counts.
-func (s *Service) lastSaved(st node.Status, stale redisdata.Files) int64 {
-	for _, path := range stale {
-		if info, err := os.Stat(path); err == nil {
-			return info.ModTime().Unix()
+func (s *Service) lastSaved(st node.Status) int64 {
+	return cmp.Or(s.staleSince.Load(), max(s.Node.LastSaved(st).Unix(), s.confirmed.at(&st.Files)))
+}
+
+// findStaleFiles returns the files of Redis that a backup job would copy after a save, although no save renews them. It notes
+// their time for INFO, which must answer while the disk hangs.
+func (s *Service) findStaleFiles() redisdata.Files {
+	name, _ := s.texts.get("dbfilename")
+	stale := s.opts.RedisData(name)
+	var since int64
+	if stale != nil {
+		since = 1 // the file may have just gone, or have no date
+		if info, err := os.Stat(stale[0]); err == nil {
+			since = max(since, info.ModTime().Unix())
 		}
 	}
-	return max(s.Node.LastSaved(st).Unix(), s.confirmed.at(&st.Files))
+	s.staleSince.Store(since)
+	return stale
 }
 
-// staleFiles returns the files of Redis that a backup job would copy after a save, although no save renews them.
-func (s *Service) staleFiles() redisdata.Files {
-	name, _ := s.texts.get("dbfilename")
-	return s.opts.RedisData(name)
-}
-
-// checkNoStaleFiles returns the error of a request to save while there are [Service.staleFiles].
+// checkNoStaleFiles returns the error of a request to save while there are such files.
 func (s *Service) checkNoStaleFiles() error {
-	stale := s.staleFiles()
+	stale := s.findStaleFiles()
 	if stale == nil {
 		return nil
 	}
