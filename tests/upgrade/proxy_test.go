@@ -62,6 +62,10 @@ func outlastMember(t *testing.T, proxy, members process.Programs, hasGap bool) {
 			_, err := subscriber.Do("PING")
 			require.Error(t, err)
 			require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+			require.Eventually(t, func() bool { // its member may notice the end a little later
+				v, err := writer.Do("PUBSUB", "NUMSUB", "news")
+				return err == nil && v.Elems[1].Int == 0
+			}, process.Patience, 10*time.Millisecond)
 			subscriber = dial()
 			do(subscriber, "SUBSCRIBE", "news")
 		}
