@@ -29,7 +29,7 @@ APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 # The commits of the releases 0.1 to 0.7. tests/upgrade names them too.
 RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200 eb5f0121
 
-# With TURN=n, the slow checks run a sample that rotates with n: see tests/turn. The tests of upgrades then
+# With TURN=n, the slow checks run a sample that rotates with n: see tests/support/turn. The tests of upgrades then
 # use the last release, and an older one.
 ifneq ($(shell echo '$(TURN)' | grep -Ecx '(all|[0-9]{1,18})?'),1)
 $(error TURN=$(TURN): give a whole number, or all)
@@ -74,7 +74,7 @@ PGO     ?= $(if $(filter-out amd64 v1 v2,$(shell GOARCH=$(GOARCH) GOAMD64=$(GOAM
 
 # Packages that start goroutines. The scenarios drive processes, which have no race detector.
 RACE_PACKAGES := ./cmd/diskvctl ./server/... ./client/... ./datadir ./datadir/archive ./cmd/diskvd ./cmd/internal/cli \
-	./internal/data/piece ./internal/sys/vfs/... ./tests/process ./tests/process/workload ./tests/process/replay
+	./internal/data/piece ./internal/sys/vfs/... ./tests/support/process ./tests/support/process/workload ./tests/support/process/replay
 
 # The tag makes Go compile the server again, which is faster without inlining.
 PORTABLE := -tags portable,e2e -gcflags='diskv/server/...=-l -dwarf=false'
@@ -114,16 +114,16 @@ test: ## run the default tests, which need only Go
 	$(GO) test ./...
 
 check: sampler $(GOLANGCI_DIR) ## lint and test what the present change touches, and repeat its new tests; BASE=commit
-	@$(GO) build -o $(BIN)/ ./tests/check
-	@GO=$(GO) TURN=$${TURN:-$$(tests/turn/of-commit.sh)} $(PROGRESS) $(BIN)/check -sample $(BIN)/sample -lint '$(LINT) --build-tags e2e,packages'
+	@$(GO) build -o $(BIN)/ ./tests/cmd/check
+	@GO=$(GO) TURN=$${TURN:-$$(tests/support/turn/of-commit.sh)} $(PROGRESS) $(BIN)/check -sample $(BIN)/sample -lint '$(LINT) --build-tags e2e,packages'
 
 sampler:
-	@$(GO) build -o $(BIN)/ ./tests/turn/sample
+	@$(GO) build -o $(BIN)/ ./tests/cmd/sample
 
 # The releases with which make regress compares this checkout. None of the three builds uses a CPU profile.
 COMPARED := 0.6=$(BIN)/release-c4864200 0.7=$(BIN)/release-eb5f0121
 COMPARED_DIRS := $(foreach release,$(COMPARED),$(lastword $(subst =, ,$(release))))
-REGRESS = $(ROOMY) $(GO) build -o $(BIN)/regress/ ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog ./tests/regress && \
+REGRESS = $(ROOMY) $(GO) build -o $(BIN)/regress/ ./cmd/diskvd ./cmd/diskvctl ./cmd/diskvlog ./tests/cmd/regress && \
 	exec $(BIN)/regress/regress -build $(BIN)/regress -run '$(value RUN)'
 
 regress: $(COMPARED_DIRS) ## run ordinary programs on this checkout and the two releases before it, and name what has become worse; RUN=regexp
@@ -216,7 +216,7 @@ explore: ## search the consensus core exhaustively, deeper than the tests do
 	$(PROGRESS) $(GO) test ./tests/explore -count=1 -v -timeout 60m -explore.deep
 
 scenarios: ## run the scripted failures of real processes TIMES (1) times; RUN=regexp, KILLS=n, SEED=n
-	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
+	$(PROGRESS) $(GO) test -tags e2e ./tests/scenarios -run '$(RUN)' -count=$(TIMES) -timeout 120m -scenarios.all -scenarios.kills=$(KILLS)
 
 crashreplay: build ## run five real processes into every kind of fault for DURATION (2m), SEED=n repeats a schedule
 	$(BIN)/crashreplay run --scenario $(SCENARIO) --members 5 --duration $(DURATION) $(if $(SEED),--seed $(SEED)) $(REPLAY_FLAGS)
@@ -235,10 +235,10 @@ powercut: ## cut the power on ext4, XFS and btrfs, then prove that a build witho
 	$(POWERCUT) --control --quiet
 
 nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n for other ones
-	$(PROGRESS) $(GO) test -tags e2e ./tests/process/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
+	$(PROGRESS) $(GO) test -tags e2e ./tests/scenarios -run TestNonsense -count=1 -v -timeout 60m -scenarios.nonsense=$(DURATION)
 
 endurance: build ## age a group under a mixed load and faults for DURATION (2m), and fail on a trend; the chart is bin/endurance.svg
-	$(GO) run ./tests/endurance -diskvd $(BIN)/diskvd -duration $(DURATION) -chart $(BIN)/endurance.svg
+	$(GO) run ./tests/cmd/endurance -diskvd $(BIN)/diskvd -duration $(DURATION) -chart $(BIN)/endurance.svg
 
 compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 26; micromamba)
 	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
@@ -332,7 +332,7 @@ LINT := GOLANGCI_LINT_CACHE=$(BIN)/lint-cache GOGC=400 GOMEMLIMIT=6GiB $(PROGRES
 
 lint: $(GOLANGCI_DIR) ## run golangci-lint
 	for m in . $(MODULES); do (cd $$m && $(LINT) --build-tags e2e,packages ./...) || exit 1; done
-	$(LINT) ./tests/bubble
+	$(LINT) ./tests/support/bubble
 	$(GO) test -vet=off ./tests -run OneEffect
 
 # The linter must be built with the release of Go whose code it reads.

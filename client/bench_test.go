@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"diskv/client"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 // The servers run in this process and sync to the local disk, so compare

@@ -10,9 +10,9 @@ import (
 
 	"diskv/client"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process/workload"
 )
 
 // settled waits until every group holds all shards that config num gives it.

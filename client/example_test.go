@@ -15,7 +15,7 @@ import (
 
 	"diskv/client"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // startNode starts a single node and returns its address.

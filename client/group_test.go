@@ -14,9 +14,9 @@ import (
 	"diskv/client"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process/workload"
 )
 
 func open(tb testing.TB, addrs ...string) *client.Client {

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestMain(m *testing.M) {

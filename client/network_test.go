@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // A goroutine that connects locks a slot first and the network second. Closing

@@ -13,7 +13,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // numbers returns the session and sequence number of every DISKV.ONCE that

@@ -11,7 +11,7 @@ import (
 	"diskv/client"
 	"diskv/internal/redis/resp"
 	"diskv/shard"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // keyIn returns a key in a range of shards.

@@ -12,7 +12,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/sockets"
 	"diskv/shard"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func openMaster(tb testing.TB, addrs ...string) *client.Shardmaster {

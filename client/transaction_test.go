@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // Goroutines increment a counter by transactions while leaders stop. The

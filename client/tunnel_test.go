@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 const tunnel, otherStore = "tunnel:1", "leads to another store"

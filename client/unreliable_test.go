@@ -15,9 +15,9 @@ import (
 
 	"diskv/client"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
 )
 
 var errCut = errors.New("the network has cut the connection")

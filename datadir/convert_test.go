@@ -19,7 +19,7 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/tests/legacytest"
+	"diskv/tests/support/legacytest"
 )
 
 // oldSingle returns the recording of a single node. A torn record ends its log, in place of

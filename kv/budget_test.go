@@ -23,7 +23,7 @@ import (
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 const (

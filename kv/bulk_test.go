@@ -19,7 +19,7 @@ import (
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/work"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 func newBulkStore() *Store {

@@ -13,7 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // sparseStore returns a store in which deletions have left gaps between the keys.

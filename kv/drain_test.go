@@ -12,7 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/kv/internal/image"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // shortages has the states in which a queue must drain, by the code of their refusal.

@@ -14,8 +14,8 @@ import (
 	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/kv/internal/command"
-	"diskv/tests/kvtest"
-	"diskv/tests/mix"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/mix"
 )
 
 // dryTwins are two members with the same log. The first one also runs each write dry in each way.

@@ -10,8 +10,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
-	"diskv/tests/mix"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/mix"
 )
 
 const tinyLimit = 100

@@ -9,7 +9,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 func TestKeyIsAbsentFromItsExpiry(t *testing.T) {

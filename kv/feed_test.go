@@ -15,9 +15,9 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/mix"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/mix"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 var feedSeeds = flag.Int("kv.feed-seeds", 1, "seeds of TestAReplicaOfTheFeedHasTheSameData")
@@ -206,7 +206,7 @@ func TestAReplicaOfTheFeedHasTheSameData(t *testing.T) {
 			f.round(n, f.unfed())
 		}
 		f.requireEqualData()
-		require.Empty(t, f.unfed(), "add lines to tests/mix/commands.txt in which these commands change something")
+		require.Empty(t, f.unfed(), "add lines to tests/support/mix/commands.txt in which these commands change something")
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // modelField is a field of a fieldModel. Its date is in ms; 0: never.

@@ -14,7 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // inPlaceCases has commands that change trees in place, or share them. In a word, ? stands for one

@@ -15,7 +15,7 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/session"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // RequireInvariants checks the invariants in the comment of Store.

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // countedPipeline returns the commands of a pipeline whose replies the store counts.

@@ -7,7 +7,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func storeWithUsers(t *testing.T, level release.Level, edits ...string) *kv.Store {

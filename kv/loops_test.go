@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // limitedAt returns a machine with a feature level and a command-time-limit.

@@ -13,9 +13,9 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/kvtest"
-	"diskv/tests/mix"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/mix"
+	"diskv/tests/support/size"
 )
 
 // idleTwins are two members with the same log. Only the first one examines and tries the writes, as on a low disk.

@@ -10,7 +10,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/clienttag"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // epoch is the log time at which tests begin, in ns since the Unix epoch.

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 const OutOfMemory = "-OOM command not allowed when used memory > 'maxmemory'.\r\n"

@@ -14,8 +14,8 @@ import (
 
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 var modelSeeds = flag.Uint64("model.seeds", 0, "runs of the model of moving shards; 0: by TEST_SIZE")

@@ -15,8 +15,8 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/redis/rdb"
 	"diskv/kv"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 var mutationRounds = flag.Int("kv.rounds", 0, "scripts that TestMutatedCommandsKeepMembersEqual runs; 0: by TEST_SIZE")

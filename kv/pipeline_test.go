@@ -9,7 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestMissedShardStopsItsPipeline(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // A prefetch changes neither the state nor a reply, even if a command is

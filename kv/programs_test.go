@@ -14,7 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // sharingGroup returns a group of a cluster that shares its programs, after it has executed

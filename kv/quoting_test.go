@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // No version of Unicode has the character, so only the tables of Go would escape it.

@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // rerunMember has a snapshot, and the log after it.

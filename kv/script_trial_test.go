@@ -12,7 +12,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // Scripts that run their arguments as one command.

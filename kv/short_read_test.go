@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/shard"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // witness is a store that reports all that a read shows or leaves behind.

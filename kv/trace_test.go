@@ -10,9 +10,9 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
-	"diskv/tests/mix"
-	"diskv/tests/seed"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/mix"
+	"diskv/tests/support/seed"
 )
 
 func contentOf(t *testing.T, v kv.Value) string {

@@ -12,7 +12,7 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // These tests run the work of docs/dev/unpaid-work.md on a full member.

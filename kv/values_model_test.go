@@ -12,9 +12,9 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/coldtest"
-	"diskv/tests/mix"
-	"diskv/tests/size"
+	"diskv/tests/support/coldtest"
+	"diskv/tests/support/mix"
+	"diskv/tests/support/size"
 )
 
 // valuesTrial runs the same commands on a store that keeps all values in memory, and on one that spills at random moments.

@@ -9,8 +9,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/coldtest"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/coldtest"
+	"diskv/tests/support/kvtest"
 )
 
 // thinned returns a machine with files of about 16 values, from which every nth value is deleted.

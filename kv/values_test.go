@@ -19,8 +19,8 @@ import (
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/shard/migrate"
-	"diskv/tests/coldtest"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/coldtest"
+	"diskv/tests/support/kvtest"
 )
 
 const valuesOnDisk = "DISKV.SETTINGS values-on-disk yes"

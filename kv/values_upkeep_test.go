@@ -9,7 +9,7 @@ import (
 
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 const createDocumentIndex = "FT.CREATE i PREFIX 1 doc SCHEMA n NUMERIC"

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/kv"
-	"diskv/tests/coldtest"
+	"diskv/tests/support/coldtest"
 )
 
 // coldLeader is a leader whose values go back to the disk after each slot. Like a replica, it can wait for one only within a slot.

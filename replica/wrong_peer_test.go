@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"diskv/paxos"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // A peer may have any history. So the messages of a running group get other numbers and bytes, and no

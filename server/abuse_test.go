@@ -16,8 +16,8 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // rawConn opens a plain connection without a RESP client.

@@ -23,8 +23,8 @@ import (
 	"diskv/server/redis"
 	"diskv/server/transport"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // The leader executes a command that is not in the log, and archives its wrong digests.

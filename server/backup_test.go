@@ -14,7 +14,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // Each backup keeps an old state in memory.

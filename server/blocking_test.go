@@ -11,8 +11,8 @@ import (
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // awaitReply repeats a command until its reply contains a text.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // startOnPort starts a node on a TCP port, so that its clients have addresses.

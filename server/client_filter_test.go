@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestClientFiltersSelectConnections(t *testing.T) {

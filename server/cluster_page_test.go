@@ -16,8 +16,8 @@ import (
 
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // awaitPage waits until the content of a URL contains all parts, and returns it.

@@ -15,9 +15,9 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 func TestRewriteWithoutALeaderWritesOnlyTheMembersSettings(t *testing.T) {

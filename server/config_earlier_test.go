@@ -11,8 +11,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // firstSettings returns the names that CONFIG GET * showed in release 0.1, for a kind of member.

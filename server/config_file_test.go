@@ -12,8 +12,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/conf"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func directives(t *testing.T, content string) func(*server.Options) {

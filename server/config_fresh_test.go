@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // slowLogs returns a group whose member in lagging calls wait before each fsync of its log. So it applies late.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestConfigTakesUnitsAndKeepsItsForms(t *testing.T) {

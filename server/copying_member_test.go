@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // slowCopies returns a group in which the copy of a snapshot outlasts the test.

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestDatabasesAtEveryMember(t *testing.T) {

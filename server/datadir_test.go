@@ -23,8 +23,8 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // stopped returns a group that has written keys on every member and is stopped.

@@ -13,11 +13,11 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
 	"diskv/tests/everycommand"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
-	"diskv/tests/turn"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
+	"diskv/tests/support/turn"
 )
 
 var (

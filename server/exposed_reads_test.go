@@ -14,8 +14,8 @@ import (
 	"diskv/internal/redis/settle"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 const keptUnread = "-" + settle.ErrUnread

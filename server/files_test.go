@@ -17,8 +17,8 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/server/internal/guard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 	"diskv/wal"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestPageAndMetricsShowTheSameFinding(t *testing.T) {

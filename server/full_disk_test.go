@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // Another program fills the disk at once, and the next write ends the node.

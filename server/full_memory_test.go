@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // fullGroup is a group that the list jobs has filled. The deletion of that list ends the refusals.

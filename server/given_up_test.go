@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestAWriteThatItsClientGivesUpInAnOutageNeverRuns(t *testing.T) {

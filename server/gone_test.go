@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // atEachKindOfMember runs a test at a leader, at a follower that serves its clients, and at one that forwards their commands.

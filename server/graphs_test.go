@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestAMemberBuildsItsGraphBesideWritesAndSearches(t *testing.T) {

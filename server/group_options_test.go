@@ -15,8 +15,8 @@ import (
 	"diskv/datadir/archive"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func withoutSharedFlags(o *server.Options) {

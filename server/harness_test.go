@@ -17,8 +17,8 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // patience limits the wait for events that are certain to happen.

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // awaitHealth waits until all descriptions of the cluster show a member with these flags.

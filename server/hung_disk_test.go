@@ -13,8 +13,8 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // The syncs of all members hang for 600 heartbeats, which take 30 s at the default interval.

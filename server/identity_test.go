@@ -11,7 +11,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // impatient makes a member give up a forwarded command soon.

@@ -9,8 +9,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // createLargeIndex stores hashes of 16 KiB, and creates an index that has 16 copies of each.

@@ -15,8 +15,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func (f *feedConn) expect(commands ...string) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // divert gives the socket of a member to the test. Open connections stay. It returns the new

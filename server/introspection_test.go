@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func (c *conn) awaitBlocked(clients string) {

@@ -16,8 +16,8 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // smallPieces makes commands above 16 KiB large.

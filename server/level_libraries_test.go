@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestARiseSavesTheLibrariesThatItDrops(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // link returns a connection that behaves like that of a forwarding member, and its id.

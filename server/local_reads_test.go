@@ -13,7 +13,7 @@ import (
 
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // readsOn returns the number of a member's reads on a path.

@@ -19,8 +19,8 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // loggedClients reads the entries that members apply, each without any earlier one.

@@ -10,8 +10,8 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func TestLoneMemberOfAClusterAcceptsInit(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // bigBytes is a size of a string whose GET continues on a view.

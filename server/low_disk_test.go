@@ -11,8 +11,8 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // lowGroup is a group in which the test sets the free space of all disks but that of member 0.

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/goleak"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // parallelTests is high, because most tests wait for timers or for fsync. The command line overrides it.

@@ -17,8 +17,8 @@ import (
 	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // growable has the options of diskvd with a cluster secret.

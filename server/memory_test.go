@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // A group at its memory limit refuses growing writes, and serves reads and deletes.

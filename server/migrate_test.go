@@ -15,7 +15,7 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // scriptedTarget is the other end of a MIGRATE. The test gives each reply.

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/redis/resume"
 	"diskv/internal/redis/settle"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // refuse ends each new connection to a member. The members keep those for their log, so only their messages get lost.

@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/names"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 // The certificate has only the names, so TLS fails if it checks a resolved address.

@@ -11,7 +11,7 @@ import (
 
 	"diskv/datadir"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // Two of three disks are lost, and an operator begins a new group from the data of the

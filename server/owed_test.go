@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // stalledWorkers is the number of clients whose unread replies exceed unsentLimit.

@@ -11,8 +11,8 @@ import (
 
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // statusOf holds the fields of /status.json that the tests use.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestSlowLargeCommandsWaitWhileTheTurnsGoOn(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // requireCounts sends a pipeline of scripts that build their channels, between reads and other writes. Only room3 has receivers.

@@ -15,7 +15,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // overTCP makes a node listen on TCP, where epoll reports other events than on a unix

@@ -12,7 +12,7 @@ import (
 
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestPipelinedPopsShareASlot(t *testing.T) {

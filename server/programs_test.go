@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/redis/script"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func libraryReturning(result int) string {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	topology "diskv/server/internal/cluster"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestNewLeaderClosesOnlyThoseWhoTakeItForAReplica(t *testing.T) {

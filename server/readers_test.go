@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // Other goroutines than the loop read images. The race detector finds any memory that they

@@ -12,7 +12,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 	"diskv/wal"
 )
 

@@ -11,7 +11,7 @@ import (
 	"diskv/datadir"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // crowdedGroup follows a source that seems too large beside its one key. It has room for 2 MiB.

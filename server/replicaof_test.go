@@ -15,8 +15,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // scriptedSource is a Redis whose test plays its part of the replication. It refuses INFO.

@@ -12,8 +12,8 @@ import (
 	"diskv/internal/redis/resume"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // attachedFeed returns a replica of a member, once all members know of it.

@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // feedConn is a connection that acts as a replica.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // exchangeAll sends commands, separated by commas, in one piece. It returns all that arrives up to the reply to a final ECHO.

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // A member with windowMemory has unsentLimit for unsent replies.

@@ -13,8 +13,8 @@ import (
 
 	"diskv/internal/sys/collector"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // fullHeap is a gauge whose heap passes its limit on the test's order, and grows from then on.

@@ -20,11 +20,11 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 const readLost = "-ERR this read was not executed, but a later write"

@@ -12,7 +12,7 @@ import (
 
 	"diskv/replica"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // A node that loses its disk ends. Run opens its directory again, as one of a member that

@@ -12,7 +12,7 @@ import (
 
 	"diskv/client"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestAPlainClientSeesAllKeysOfAConvertedCluster(t *testing.T) {

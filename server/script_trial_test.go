@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // anyCall runs its arguments as one command. It has no spaces, so that it is one word of a line.

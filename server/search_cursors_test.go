@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // numbered creates the index i with n hashes, whose field n counts from 0.

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func withSentinel(o *server.Options) { o.SentinelListen = o.Listen + "s" }

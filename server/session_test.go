@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestOperationOfASessionIsAppliedOnce(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // asSharded makes a node a member of a sharded group with unreachable shardmasters.

@@ -18,8 +18,8 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // asShardmaster makes a node a shardmaster.

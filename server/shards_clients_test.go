@@ -14,8 +14,8 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestAShardThatDoesNotFitStaysInService(t *testing.T) {

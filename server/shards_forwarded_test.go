@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // forgetHolders waits until the groups of a settled cluster have forgotten who held the shards in the past moves.

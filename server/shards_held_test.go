@@ -10,7 +10,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // holdShard returns three groups after a change that gives group 2 a shard of group 1, which does not fit. key is in that shard.

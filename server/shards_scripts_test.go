@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/redis/script"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // scripted is a cluster of two forwarding groups, with a key in each.

@@ -16,9 +16,9 @@ import (
 	"diskv/server"
 	"diskv/shard"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
 )
 
 // cluster holds groups in this process, and their shardmasters.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestShutdownStopsASingleNode(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestASilentMemberDelaysCommandsOnce(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"diskv/datadir"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // rolledBackFounder returns a stopped founder with its directory from before it grew to three. The others run.

@@ -12,8 +12,8 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func TestSlowlogKeepsTheNewestSlowCommands(t *testing.T) {

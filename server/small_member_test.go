@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/state/sizing"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestASmallMemberAdmitsTheConnectionsThatFitBesideItsData(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 // These tests need the file of a unix socket.

@@ -19,7 +19,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestLowDiskRefusesGrowingWrites(t *testing.T) {

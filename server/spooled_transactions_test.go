@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func leastMemory(o *server.Options) { o.MaxMemoryBytes = 128 << 20 }

@@ -10,8 +10,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // impatient restarts a follower of a steady group with a short wait for the leader.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // These tests follow clients that do not await the confirmation of a SUBSCRIBE, such as Celery.

@@ -13,7 +13,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // answering starts a server that writes the result of answer for each command. It returns its address, and a function that stops it.

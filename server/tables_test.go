@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // Each table that clients can grow ends at its ceiling in a small member.

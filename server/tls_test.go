@@ -20,7 +20,7 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // newAuthority makes certificates, and returns their directory and the settings of a client.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/state/top"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // top returns a report whose scan is newer than the client's writes.

@@ -13,9 +13,9 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
 )
 
 // message returns the next message: a reply or a push.

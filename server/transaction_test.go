@@ -14,8 +14,8 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // script runs lines of the form "command => reply" one after the other.

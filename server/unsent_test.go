@@ -15,7 +15,7 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // Replies to clients that do not read take only a bounded part of the memory, and other

@@ -9,8 +9,8 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // An operator finishes the upgrade of a group. Afterwards the older release names the

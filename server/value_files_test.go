@@ -14,8 +14,8 @@ import (
 	"diskv/datadir/inspect"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func groupWithValueFiles(t *testing.T, size int) *group {

@@ -13,8 +13,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // oneMiB gives a member a data limit of 512 KiB.

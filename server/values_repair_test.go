@@ -19,7 +19,7 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // coldKeys is the number of keys in a coldGroup.

@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func TestWaitCountsFollowersWithTheWrite(t *testing.T) {

@@ -11,8 +11,8 @@ import (
 	"diskv/internal/redis/backlog"
 	"diskv/internal/release"
 	"diskv/internal/state/switchover"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 const asRedis = "REPLCONF listening-port 6379 capa psync2"

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/vfs"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 const memDir = "/"

@@ -13,7 +13,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // fileOf returns the bytes of a snapshot with the given records.

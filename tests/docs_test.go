@@ -117,11 +117,13 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 func TestTheMapOfTestsHasEachFolder(t *testing.T) {
 	page, err := os.ReadFile("../docs/dev/testing.md")
 	require.NoError(t, err)
-	entries, err := os.ReadDir(".")
-	require.NoError(t, err)
-	for _, e := range entries {
-		if e.IsDir() {
-			assert.Contains(t, string(page), "\n| `"+e.Name()+"` | ", "docs/dev/testing.md needs a line for tests/%s", e.Name())
+	for _, dir := range []string{".", "support", "cmd"} {
+		entries, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		for _, e := range entries {
+			if e.IsDir() && e.Name() != "support" && e.Name() != "cmd" {
+				assert.Contains(t, string(page), "\n| `"+e.Name()+"` | ", "docs/dev/testing.md needs a line for %s in tests/%s", e.Name(), dir)
+			}
 		}
 	}
 }

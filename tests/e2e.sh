@@ -8,9 +8,9 @@ cd "$(dirname "$0")/.."
 go=${GO:-go}
 
 # The slowest packages come first, so that none runs alone at the end.
-patterns=${PACKAGES:-./tests/process/scenarios ./server ./tests/damage ./tests/releases ./tests/upgrade ./cmd/... ./...}
+patterns=${PACKAGES:-./tests/scenarios ./server ./tests/damage ./tests/releases ./tests/upgrade ./cmd/... ./...}
 
-# The tag changes the tests of a package if it adds files, or if they import tests/bubble.
+# The tag changes the tests of a package if it adds files, or if they import tests/support/bubble.
 describe() {
   "$go" list -e "$@" -f '{{.ImportPath}} {{.TestGoFiles}} {{.XTestGoFiles}} {{join .TestImports " "}} {{join .XTestImports " "}} ' $patterns
 }
@@ -37,4 +37,4 @@ fi
 
 # Each large package runs many groups at once. With more than one for each CPU, a slow machine misses their election timeouts.
 # make lint runs go vet. To cache the results would take minutes.
-"$go" test -tags e2e -json -count=1 -vet=off -timeout 30m -p "$(nproc)" $packages "$@" | "$go" run ./tests/summary
+"$go" test -tags e2e -json -count=1 -vet=off -timeout 30m -p "$(nproc)" $packages "$@" | "$go" run ./tests/cmd/summary

@@ -57,7 +57,7 @@ var arrows = map[string][]string{
 	"kv/internal/victims":   {"kv/internal/command", "kv/internal/keyspace", "shard"},
 	"kv/internal/draft":     {"kv/internal/command", "kv/internal/dated", "kv/internal/keyspace", "kv/internal/work", "internal/redis"},
 	"kv/internal/command":   {"kv/internal/keyspace", "kv/internal/work", "shard", "kv/internal/paged", "internal/redis"},
-	"kv/internal/spill":     {"shard", "tests/coldtest", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "internal/state"},
+	"kv/internal/spill":     {"shard", "tests/support/coldtest", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "internal/state"},
 	"kv/internal/keyspace":  {"kv/internal/dated", "kv/internal/work", "shard", "kv/internal/paged", "internal/state"},
 	"kv/internal/cursor":    {"kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/work", "shard"},
 	"kv/internal/session":   {"kv/internal/image", "kv/internal/keyspace", "shard", "internal/redis"},

@@ -3,7 +3,7 @@
 # go test. They need neither git nor root.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-scenarios=./tests/process/scenarios
+scenarios=./tests/scenarios
 
 names=$(sed -n 's/^func \(Test[[:alnum:]_]*\)(.*/\1/p' $scenarios/lab_*_test.go)
 echo "Running the $(wc -l <<<"$names") scenarios in $scenarios/lab_*_test.go"

@@ -16,7 +16,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/sys/vfs"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 func TestPreallocationFollowsTheWrittenBytes(t *testing.T) {

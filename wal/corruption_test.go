@@ -15,7 +15,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/sys/vfs"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // plant creates a directory with the given files. Names that end in a slash are empty

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/vfs"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // story records all operations on a log, and so knows the records that it may and must

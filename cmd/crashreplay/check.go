@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/internal/cli"
-	"diskv/tests/process/replay"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process/replay"
+	"diskv/tests/support/process/workload"
 )
 
 func (a *app) check() *cobra.Command {

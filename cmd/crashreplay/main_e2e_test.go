@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 func TestRunCheckAndReplay(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"diskv/cmd/crashreplay/internal/powercut"
 	"diskv/cmd/crashreplay/internal/volume"
 	"diskv/cmd/internal/cli"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 func (a *app) powercut() *cobra.Command {

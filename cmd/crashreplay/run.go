@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/internal/cli"
-	"diskv/tests/process"
-	"diskv/tests/process/replay"
+	"diskv/tests/support/process"
+	"diskv/tests/support/process/replay"
 )
 
 // settings has the flags common to run and replay.

@@ -23,9 +23,9 @@ import (
 	"diskv/server"
 	"diskv/shard/mark"
 	"diskv/shard/migrate"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
 )
 
 // secured is a cluster of single members with TLS, a secret and a password.

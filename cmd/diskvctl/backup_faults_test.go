@@ -11,8 +11,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestMissingSegmentFailsTheTools(t *testing.T) {

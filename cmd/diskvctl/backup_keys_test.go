@@ -18,8 +18,8 @@ import (
 
 	"diskv/datadir/archive"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func newBackupKey(t *testing.T) (file, public string) {

@@ -12,8 +12,8 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestABackupWaitsForAMemberThatIsSlowToEncodeIt(t *testing.T) {

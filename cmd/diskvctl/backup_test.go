@@ -19,10 +19,10 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
+	"diskv/tests/support/size"
 )
 
 // repeatable sends a command to a member until it succeeds.

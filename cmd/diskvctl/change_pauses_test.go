@@ -18,8 +18,8 @@ import (
 	"diskv/server"
 	"diskv/server/transport"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestChangeNamesAShardThatDoesNotFit(t *testing.T) {

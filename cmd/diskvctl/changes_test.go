@@ -13,8 +13,8 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // watching is a run of diskvctl changes.

@@ -10,8 +10,8 @@ import (
 	"diskv/datadir/archive"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestClusterCreateReportsFirst(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestAHungDiskShowsInAnIdleGroup(t *testing.T) {

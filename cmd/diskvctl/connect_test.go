@@ -11,8 +11,8 @@ import (
 
 	"diskv/internal/sys/certs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // requireLogin reads a missing key. On a busy machine, a login may exceed the dial timeout.

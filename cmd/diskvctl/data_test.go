@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestKeys(t *testing.T) {

@@ -12,8 +12,8 @@ import (
 
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // soundInfo has the fields of a member without a fault.

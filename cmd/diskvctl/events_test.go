@@ -18,7 +18,7 @@ import (
 
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestThePageListsQuickEventsInTheirOrder(t *testing.T) {

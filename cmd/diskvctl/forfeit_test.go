@@ -8,8 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // After the confirmation, the other groups serve the shards of the lost one.

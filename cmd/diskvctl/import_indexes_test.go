@@ -13,8 +13,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // appendOnly returns the path of an append-only file.

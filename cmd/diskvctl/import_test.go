@@ -21,8 +21,8 @@ import (
 	"diskv/internal/golden"
 	"diskv/kv"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // sampleKeys is the number of keys of sampleDump that have not expired, in database 0.

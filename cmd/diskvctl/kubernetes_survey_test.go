@@ -11,8 +11,8 @@ import (
 	"diskv/cmd/diskvctl/internal/kube"
 	"diskv/cmd/internal/survivor"
 	"diskv/datadir"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func prepare(h *kube.Handover, members int, accepted kube.Losses) error {

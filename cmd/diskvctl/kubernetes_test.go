@@ -19,8 +19,8 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // SETRANGE keeps the log tiny, so the leader never drops what the follower lacks.

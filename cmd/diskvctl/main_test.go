@@ -19,8 +19,8 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the expected help instead of comparing")

@@ -9,8 +9,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestRemovalIsRepeated(t *testing.T) {

@@ -18,9 +18,9 @@ import (
 	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
 )
 
 func succeeds(t *testing.T, o outcome) string {

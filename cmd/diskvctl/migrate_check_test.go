@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestMigrateCheckListsAllObstaclesAndChangesNothing(t *testing.T) {

@@ -18,10 +18,10 @@ import (
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 // events is the other side of [TestPairs]. Each one starts its servers. Members 0 and 1 have the clients.

@@ -18,9 +18,9 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
 )
 
 var allPairs = flag.Bool("pairs.all", false, "run each feature during each event, as make soak does")

@@ -12,8 +12,8 @@ import (
 
 	"diskv/client"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestMoveTellsSlowSilentAndAbsentApart(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/conf"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // withoutCommands is the option of a member whose config file removes commands.

@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // The source would otherwise overwrite the restored data.

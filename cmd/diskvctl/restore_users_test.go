@@ -21,8 +21,8 @@ import (
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestRestoreKeepsThePresentUsers(t *testing.T) {

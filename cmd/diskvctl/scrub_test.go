@@ -15,8 +15,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestScrubShowsEachMember(t *testing.T) {

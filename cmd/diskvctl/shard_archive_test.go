@@ -16,8 +16,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func archivingTo(location string) func(*server.Options) {

@@ -11,8 +11,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestShardCommands(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 
 	"diskv/internal/sys/certs"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestMemberWithAWrongCertificateIsNotCalledDown(t *testing.T) {

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 func TestStatusAnnouncesAMassDeletionAlsoAfterAFailover(t *testing.T) {

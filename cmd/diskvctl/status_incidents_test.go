@@ -13,10 +13,10 @@ import (
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
-	"diskv/tests/surveys"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
+	"diskv/tests/support/surveys"
 )
 
 func TestStatusOfRecordedIncidents(t *testing.T) {

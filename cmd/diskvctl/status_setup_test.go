@@ -8,8 +8,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestStatusNamesTheUsersInWhichUpgradedGroupsDiffer(t *testing.T) {

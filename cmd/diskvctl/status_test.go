@@ -12,8 +12,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // healthy waits for a healthy status and returns it. On a busy machine, a

@@ -16,8 +16,8 @@ import (
 	"diskv/internal/state/switchover"
 	"diskv/internal/sys/respconn"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // serveAsEmptyRedis answers a replica as a Redis without keys that stands at a position.

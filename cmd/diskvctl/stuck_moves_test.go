@@ -13,8 +13,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // heldShard is a cluster whose group 1 keeps serving the key "b" after a change, because shard 3300 does not fit into group 2.

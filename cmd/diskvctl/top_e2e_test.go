@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 // In virtual time, executing a command takes no time.

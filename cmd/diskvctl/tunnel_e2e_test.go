@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 // The tunnels are links to the files of unix sockets.

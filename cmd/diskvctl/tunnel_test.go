@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestAdvertisedAddressOfAnotherStoreIsNotUsed(t *testing.T) {

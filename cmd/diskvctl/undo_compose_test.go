@@ -18,10 +18,10 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 // slip runs a command on a key, and returns the flags that select it.

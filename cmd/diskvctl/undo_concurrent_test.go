@@ -22,7 +22,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // tappedConn shows each request to a function before it sends it.

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 func TestUndoKeepsAValueThatIsDerivedFromAConflict(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/tests/bubble"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 func TestFieldsKeepTheWritesThatFollowTheirPlan(t *testing.T) {

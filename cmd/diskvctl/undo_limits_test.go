@@ -17,7 +17,7 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // leaveFree makes the group a cache that evicts after some more bytes.

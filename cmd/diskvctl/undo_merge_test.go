@@ -17,9 +17,9 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
-	"diskv/tests/bubble"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 func TestUndoTakesAWriteBackWholeOrNotAtAll(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/history"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // lastWrite returns the newest write of a key among some writes.

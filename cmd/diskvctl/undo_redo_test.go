@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestUndoHalvesNoWriteThatAMergeHasRedone(t *testing.T) {

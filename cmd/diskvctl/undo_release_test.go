@@ -18,8 +18,8 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/history"
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // The plans of release 0.6 for 2,000 random histories are recorded. A history has a line, and each set of flags a word in it, with

@@ -16,8 +16,8 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // exactArgs returns the arguments of the command that a plan has printed.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestUndoNamesTheJobsThatRanWithoutTheirData(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // transfer moves 10 between two accounts, and returns the flags that select that.

@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // Each rule of undo has a story in testdata/undo. These lines are its input, and -rewrite writes the others:

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/diskvctl/internal/undo"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestMergeNamesTheEntriesOfAnEarlierLossThatAGroupSkips(t *testing.T) {

@@ -19,8 +19,8 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // scene is a single node on which a test makes mistakes.

@@ -17,11 +17,11 @@ import (
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
-	"diskv/tests/size"
-	"diskv/tests/workload"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
+	"diskv/tests/support/workload"
 )
 
 func TestUndoKnowsExpiryAndEviction(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestUndoOfALaterWriteToAnUndoneKeyIsWhole(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // addUser runs user add, and returns the password.

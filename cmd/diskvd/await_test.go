@@ -9,7 +9,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 const noPlace = "the group has no place for this member"

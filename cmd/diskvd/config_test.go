@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/server/config"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func writeFile(t *testing.T, path, content string) string {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // interruptDemo runs the demo until it prints a text, and requires that Ctrl-C then leaves no file.

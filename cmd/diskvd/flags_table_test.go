@@ -11,8 +11,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/state/settingdef"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func TestFlagsAreThoseOfTheTable(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // launcher starts a member or a proxy, after a line of the shell. It returns when that serves.

@@ -17,7 +17,7 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/server/transport"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // optionsOf returns the options of a command line, and its warnings.

@@ -29,8 +29,8 @@ import (
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/shard"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the golden files")

@@ -14,8 +14,8 @@ import (
 	"diskv/datadir"
 	"diskv/internal/sys/certs"
 	"diskv/replica"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 // site has the directories and sockets of named machines that share a secret.

@@ -11,8 +11,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/respconn"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestTheProxyRefusesWrongFlags(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // restore gives machines the newest moment of an archive that has these many voters.

@@ -12,7 +12,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/sys/certs"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func awaitLogged(t *testing.T, path, want string) {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 func TestStartDirectlyAndThroughTheLoader(t *testing.T) {

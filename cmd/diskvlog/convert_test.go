@@ -18,9 +18,9 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/legacytest"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/legacytest"
 )
 
 // unpack writes a recording into a new working directory.

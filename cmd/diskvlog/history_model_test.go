@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/history"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/seed"
-	"diskv/tests/size"
-	"diskv/tests/workload"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
+	"diskv/tests/support/workload"
 )
 
 // The model is the data as clients read it. After each step a script reads all keys, and sets a marker, which gives

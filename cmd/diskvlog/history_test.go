@@ -16,9 +16,9 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/envelope"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // keepsItsLog is the option of a member that takes no snapshot by itself.

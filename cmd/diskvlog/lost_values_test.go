@@ -15,8 +15,8 @@ import (
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // nextStep returns the most urgent finding, as diskvctl status prints it.

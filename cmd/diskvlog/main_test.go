@@ -17,8 +17,8 @@ import (
 	"diskv/datadir"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/process"
 )
 
 func TestMain(m *testing.M) {

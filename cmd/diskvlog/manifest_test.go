@@ -9,7 +9,7 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestRecordsStayReadableWithoutManifest(t *testing.T) {

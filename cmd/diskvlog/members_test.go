@@ -14,9 +14,9 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // stateIn returns the hard state in a snapshot file.

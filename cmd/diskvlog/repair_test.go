@@ -18,9 +18,9 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/golden"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // tailOf returns the newest segment file with frames.

@@ -12,8 +12,8 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/rdb"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestReplayWritesRDB(t *testing.T) {

@@ -15,9 +15,9 @@ import (
 	"diskv/client"
 	"diskv/cmd/internal/cli"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // dialed returns a connection to a running node.

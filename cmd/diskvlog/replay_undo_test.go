@@ -12,9 +12,9 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // pipe sends the commands of replay --resp to a node, and returns their error replies.

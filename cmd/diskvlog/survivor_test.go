@@ -20,7 +20,7 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestSurvivorIsChosenAcrossMachines(t *testing.T) {

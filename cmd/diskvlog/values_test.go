@@ -14,8 +14,8 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
 	"diskv/internal/golden"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // coldNode returns a stopped single node with value files, whose log has some further commands.

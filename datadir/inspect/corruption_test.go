@@ -14,7 +14,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/paxos"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 	"diskv/wal"
 )
 

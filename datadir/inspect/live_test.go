@@ -14,8 +14,8 @@ import (
 	"diskv/client"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // TestUnderLoad reads the directories of a running group. The group accepts writes, takes

@@ -3,7 +3,7 @@ package inspect
 import (
 	"testing"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestMain(m *testing.M) {

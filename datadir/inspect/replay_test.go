@@ -23,9 +23,9 @@ import (
 	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/snapshot"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/size"
 	"diskv/wal"
 )
 

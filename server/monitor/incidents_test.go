@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/health"
-	"diskv/tests/surveys"
+	"diskv/tests/support/surveys"
 )
 
 func TestPagesOfRecordedIncidents(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/sys/collector"
 	"diskv/paxos"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 	"diskv/wal"
 )
 

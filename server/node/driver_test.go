@@ -12,7 +12,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // steppedNode returns member 0 of a formed group of three. Its loop does not run, so

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/replica"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // loopingNode starts the loop of a steppedNode, and returns a function that ends it.

@@ -19,7 +19,7 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // fakeLeader returns the address of a member that passes the name of each forwarded

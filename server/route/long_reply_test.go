@@ -16,7 +16,7 @@ import (
 	"diskv/replica"
 	"diskv/server/config"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // relayTo forwards a pipeline to a fakeLeader. It returns a line for each reply, with the size of a long one, and the number of open links.

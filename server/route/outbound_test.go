@@ -15,7 +15,7 @@ import (
 	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/sockets"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // answering is a member that gives every command the same reply, or none.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestHelloIsRefused(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // Another program computed the golden bytes.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // dialAgain is the time in which the others begin to dial a stopped member.

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func dialPipe(conns chan<- net.Conn, over <-chan struct{}) func(context.Context, string) (net.Conn, error) {

@@ -10,7 +10,7 @@ import (
 
 	"diskv/shard"
 	"diskv/shard/master"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // fewest returns the lowest number of moves after which the groups of next, at

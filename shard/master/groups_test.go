@@ -9,7 +9,7 @@ import (
 
 	"diskv/shard"
 	"diskv/shard/master"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 func TestGroupsReportProgress(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"diskv/shard"
 	"diskv/shard/master"
 	"diskv/shard/migrate"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // world is a simulation of groups without replication, shardmasters that are

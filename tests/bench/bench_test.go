@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 var percent = flag.Int("bench.percent", 100, "amount of data, relative to the documented measurements")

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/tests/everycommand"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // metered reads the CPU time of a process from its clock, which only Linux offers.

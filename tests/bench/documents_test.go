@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // catalog returns JSON documents with three tags, two numbers and 23 words, which follow Zipf's law.

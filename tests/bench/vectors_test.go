@@ -20,7 +20,7 @@ import (
 
 	"diskv/internal/data/vector"
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 var (

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/verdict"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // writers are plain clients in a closed loop. Each sets random keys over its own connection.

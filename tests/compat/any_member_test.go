@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // BullMQ looks for its workers in CLIENT LIST, whichever members they use.

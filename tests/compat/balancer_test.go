@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/valkey-io/valkey-go"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // plainClients returns a function for each library that opens one connection to one server.

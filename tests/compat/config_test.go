@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/conf"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // A node starts with the server's stock file, every parameter of it, and an ACL file that it has

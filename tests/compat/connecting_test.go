@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/certs"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // application is code of docs/connecting.md or testdata/connecting/libraries.md, followed by a driver from testdata/connecting. The driver adds

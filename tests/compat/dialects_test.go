@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // A Redis 6.2 refuses no command of the feed, and keeps its data when the group gets a library.

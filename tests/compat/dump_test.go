@@ -10,7 +10,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // everyType makes keys with ARGV[1] random elements of up to ARGV[2] bytes.

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/certs"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // importer runs diskvctl import and compare for one target.

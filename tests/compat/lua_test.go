@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Redis 7.0 gives the replies that the tests of package script expect.

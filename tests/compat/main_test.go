@@ -32,7 +32,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Most tests wait for elections and for other programs, so they run in parallel. Those that compile,

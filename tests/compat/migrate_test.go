@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 var allMoves = flag.Bool("moves.all", false, "move from each release with each failure at each step, not only a sample")

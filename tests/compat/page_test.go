@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/client"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // newPages starts a group of three members and opens the status page of each.

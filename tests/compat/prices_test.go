@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
-	"diskv/tests/yardstick"
+	"diskv/tests/support/process"
+	"diskv/tests/support/yardstick"
 )
 
 //go:embed testdata/loops.txt

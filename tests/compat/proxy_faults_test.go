@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // longestTimeout is that of rueidis. PHP waits for a minute unless its ini file says otherwise, and Socket.IO for ever.

@@ -14,7 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Each driver in testdata/proxy gives its library nothing but a URL. It appends the numbers from 0 on to the list $KEY, directly

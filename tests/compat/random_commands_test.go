@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"diskv/internal/golden"
-	"diskv/tests/seed"
+	"diskv/tests/support/seed"
 )
 
 // compareRandomly runs random commands on both servers, in both protocol versions: alone, in

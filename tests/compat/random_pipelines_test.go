@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 const publishingScript = `EVAL "redis.call('PUBLISH',ARGV[1],ARGV[2]) return 1" 0 CHANNEL NUMBER`

@@ -20,8 +20,8 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/redis/resp"
 	"diskv/shard"
-	"diskv/tests/process"
-	"diskv/tests/seed"
+	"diskv/tests/support/process"
+	"diskv/tests/support/seed"
 )
 
 // valueLimit is the same for both servers. The default of diskvd depends on the machine.

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/certs"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // standby is a group of three members that follows a source.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // A cluster client begins with one group. A second one joins, and the first one leaves.

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // hangUp is the fault that closes a connection instead of a reply.

@@ -24,7 +24,7 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/shard"
 	"diskv/shard/mark"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // s3Server is a MinIO with TLS and the bucket "backups".

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/shard"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // store is the client interface of the scenarios. An implementation adds no

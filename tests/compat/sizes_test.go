@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 var sizesSeed = flag.Uint64("sizes.seed", 1, "seed of the contents and of the further sizes in TestEverySizeTravelsBothWays")

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // probes are the commands from which client libraries deduce the topology. Valkey answers

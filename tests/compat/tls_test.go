@@ -11,7 +11,7 @@ import (
 	"github.com/valkey-io/valkey-go"
 
 	"diskv/internal/sys/certs"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 func TestClientsLogInOverTLS(t *testing.T) {

@@ -18,8 +18,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/mix"
-	"diskv/tests/process"
+	"diskv/tests/support/mix"
+	"diskv/tests/support/process"
 )
 
 // wayBack is a group under random writes, with a real server as its replica.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"diskv/server"
-	"diskv/tests/bag"
-	"diskv/tests/process"
+	"diskv/tests/support/bag"
+	"diskv/tests/support/process"
 )
 
 // perRound is the number of commands of each writer in a round.

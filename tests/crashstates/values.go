@@ -13,7 +13,7 @@ import (
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/snapshot"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // runValues runs the other workloads with values-on-disk. The nodes spill, clean, receive and restore value files.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // loseOldValue restarts the group, after which the replay of its first members needs a value that no disk has. The others have its new version.

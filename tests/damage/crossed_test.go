@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"diskv/tests/seed"
+	"diskv/tests/support/seed"
 )
 
 // crossing is a case in which one member has a newer snapshot than the two others, and a restart finds all three damaged. The others lack

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
-	"diskv/tests/seed"
-	"diskv/tests/size"
-	"diskv/tests/turn"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
+	"diskv/tests/support/turn"
 )
 
 var all = flag.Bool("damage.all", false, "run all cases, as make soak does")

@@ -16,8 +16,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/server"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 const (

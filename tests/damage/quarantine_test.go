@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // loseNewerSnapshot restarts the group with damage in a file of member 2, which alone has a snapshot after an edit. The

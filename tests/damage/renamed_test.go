@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // The absent member has the only intact copy under its old name. It can get neither the log nor a snapshot from the damaged ones.

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/inproc"
-	"diskv/tests/process"
+	"diskv/tests/support/inproc"
+	"diskv/tests/support/process"
 )
 
 // leaveBehind stops the first member until it needs a copy, and then the others.

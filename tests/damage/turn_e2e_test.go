@@ -5,8 +5,8 @@ package damage
 import (
 	"testing"
 
-	"diskv/tests/seed"
-	"diskv/tests/turn"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/turn"
 )
 
 // All cases together take more than ten minutes in real time. So a numbered turn runs just one from the sample of TestDamage.

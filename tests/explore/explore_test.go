@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/paxos"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 var deep = flag.Bool("explore.deep", false, "search further: minutes, and up to some GiB of memory")

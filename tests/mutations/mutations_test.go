@@ -17,8 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/change"
-	"diskv/tests/turn"
+	"diskv/tests/support/change"
+	"diskv/tests/support/turn"
 )
 
 var runFlag = flag.Bool("mutations.run", false, "compile the mutations, and run their tests")

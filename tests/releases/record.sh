@@ -11,4 +11,7 @@ cd "$here/../.."
   # Releases up to 0.5 have no floors in internal/.
   [ -d internal/data ] || find tests/releases/record tests/releases/goldenlog tests/releases/site -name "*.go" \
     -exec sed -i -E "s#internal/(data|redis|state|sys)/#internal/#" {} +
+  # Releases up to 0.7 have no tests/support.
+  [ -d tests/support ] || find tests/releases/record tests/releases/goldenlog tests/releases/site -name "*.go" \
+    -exec sed -i "s#tests/support/#tests/#" {} +
   go run ./tests/releases/record "$0/testdata/$1"' "$here" "$2"

@@ -23,9 +23,9 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/process"
 	"diskv/tests/releases/site"
-	"diskv/tests/turn"
+	"diskv/tests/support/process"
+	"diskv/tests/support/turn"
 )
 
 var buildPrograms func() (process.Programs, error)

@@ -15,8 +15,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
 	"diskv/tests/releases/site"
+	"diskv/tests/support/process"
 )
 
 // serveSource plays the source of a recorded group until the test ends. It has no data, so a full copy

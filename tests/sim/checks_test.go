@@ -9,7 +9,7 @@ import (
 
 	"diskv/paxos"
 	"diskv/replica"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // byteCounter is a writer that keeps only the number of bytes.

@@ -7,7 +7,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/tests/bag"
+	"diskv/tests/support/bag"
 )
 
 // Once all groups have the types of modules, some keys that collect markers are JSON documents, and some are

@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/bag"
+	"diskv/tests/support/bag"
 )
 
 // value is the expected value of a key.

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
-	"diskv/tests/bag"
+	"diskv/tests/support/bag"
 )
 
 // Long commands are ordinary operations with additional work: a script that spins after its

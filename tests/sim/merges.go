@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/release"
-	"diskv/tests/bag"
+	"diskv/tests/support/bag"
 )
 
 // Some markers reach their list as the elements of an undo do: they are built under another name, and DISKV.MERGE moves them.

@@ -12,7 +12,7 @@ import (
 	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/bag"
+	"diskv/tests/support/bag"
 )
 
 // verb is the kind of an operation.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 var (

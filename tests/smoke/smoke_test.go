@@ -17,7 +17,7 @@ import (
 	"diskv/client"
 	"diskv/datadir/inspect"
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 func TestAcknowledgedWritesSurviveAKillAndALostDisk(t *testing.T) {

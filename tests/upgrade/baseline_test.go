@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // releases has the commit of each earlier release, by its level. The Makefile names the same commits.

@@ -11,8 +11,8 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/envelope"
 	"diskv/shard"
-	"diskv/tests/process"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process"
+	"diskv/tests/support/process/workload"
 )
 
 // Each group of a cluster is upgraded and rolled back in turn. After each step, shards move

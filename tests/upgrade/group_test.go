@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 const password = "the-password-of-the-default-user"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // The connections of an application outlast the death of their member, also if that is of another release than the proxy.

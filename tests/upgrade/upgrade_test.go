@@ -9,8 +9,8 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/release"
-	"diskv/tests/process"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process"
+	"diskv/tests/support/process/workload"
 )
 
 // The members change their program one after the other: to the present build, back, and

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Each build reads, edits and receives the value files of the other one.

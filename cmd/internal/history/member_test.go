@@ -11,8 +11,8 @@ import (
 
 	"diskv/client"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestASnapshotDuringAReplayIsNoGap(t *testing.T) {

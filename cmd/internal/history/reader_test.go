@@ -9,8 +9,8 @@ import (
 
 	"diskv/client"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestAReaderContinuesWithTheWritesSinceItsLastCall(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/snapshot"
-	"diskv/tests/legacytest"
+	"diskv/tests/support/legacytest"
 )
 
 // recorded returns members of a recording.

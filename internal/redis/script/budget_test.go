@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/script"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 //go:embed testdata/hostile.txt

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"diskv/internal/redis/script"
-	"diskv/tests/yardstick"
+	"diskv/tests/support/yardstick"
 )
 
 //go:embed testdata/usual.txt

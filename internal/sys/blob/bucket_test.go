@@ -15,7 +15,7 @@ import (
 
 	"diskv/internal/sys/blob"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // mockBucket returns a store whose requests go to a handler on loopback.

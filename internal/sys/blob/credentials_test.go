@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // The bucket, the agent and the instance metadata are all the same mock.

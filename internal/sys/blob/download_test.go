@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/blob"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestDownloadGoesOnAfterEachBreak(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestConnectionEndsWithItsContext(t *testing.T) {

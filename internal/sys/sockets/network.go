@@ -2,7 +2,7 @@
 //
 // The clock of testing/synctest stands still while any goroutine waits for the kernel. So a server can run in
 // virtual time only if none of its sockets is real, including those that it opens for itself. Package
-// tests/bubble therefore puts a network in memory behind this package.
+// tests/support/bubble therefore puts a network in memory behind this package.
 package sockets
 
 import (
@@ -17,7 +17,7 @@ type Network interface {
 	LookupIPAddr(ctx context.Context, host string) ([]net.IPAddr, error)
 }
 
-// Current returns the network of the calling goroutine. Only tests/bubble replaces it, before any test runs.
+// Current returns the network of the calling goroutine. Only tests/support/bubble replaces it, before any test runs.
 var Current = func() Network { return Kernel{} }
 
 // Virtual reports whether the caller runs in virtual time. It must then not wait for epoll or a timerfd.

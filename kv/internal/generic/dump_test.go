@@ -13,7 +13,7 @@ import (
 	"diskv/internal/data/stream"
 	"diskv/internal/golden"
 	"diskv/internal/redis/rdb"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // serializedSet is a set with the member "a".

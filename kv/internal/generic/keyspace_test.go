@@ -12,7 +12,7 @@ import (
 	"diskv/kv"
 	"diskv/kv/internal/work"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestMovingAKeyInvalidatesWatches(t *testing.T) {

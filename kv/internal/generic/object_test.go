@@ -11,8 +11,8 @@ import (
 
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/size"
 )
 
 func TestObjectSubcommands(t *testing.T) {

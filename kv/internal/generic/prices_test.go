@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // At level 0.4 these commands, except the last, took from 2 to 20 times as long as they paid for. TestPricesOfLoops in tests/compat

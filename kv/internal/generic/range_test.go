@@ -14,8 +14,8 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/size"
 )
 
 func TestRangeReturnsKeysInOrder(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // scanCollection returns the names of a whole scan, and the number of its pages. It calls between after each page.

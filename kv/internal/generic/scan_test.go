@@ -13,7 +13,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // scanOnce executes one SCAN and returns the next cursor and the keys.

@@ -8,7 +8,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestSortStaysInItsShard(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // finishSteps begins batches for as long as a leader would.

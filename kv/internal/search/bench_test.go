@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/collector"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 var benchDocs = flag.Int("search.docs", 100_000, "documents of BenchmarkCatalog")

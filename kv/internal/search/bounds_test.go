@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // numbered repeats a format with the numbers below n.

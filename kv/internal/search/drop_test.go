@@ -11,7 +11,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv/internal/image"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func (m *machine) beginDrop() {

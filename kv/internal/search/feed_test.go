@@ -11,7 +11,7 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // The feed has each key that goes with an index. Only diskv sees the definitions in it.

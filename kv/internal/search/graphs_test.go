@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/kvtest"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/size"
 )
 
 const createGraph = "FT.CREATE i PREFIX 1 d: SCHEMA t TAG n NUMERIC v VECTOR HNSW 10 TYPE UINT8 DIM 6 DISTANCE_METRIC L2 M 8 EF_CONSTRUCTION 40"

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // finds runs queries of dialect 2. Each wants its keys by the field n, or a part of its error after an exclamation mark.

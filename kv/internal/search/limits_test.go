@@ -13,7 +13,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 const (

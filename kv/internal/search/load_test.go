@@ -12,7 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/kv/internal/image"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func isPostings(r []byte) bool { return r[0] == image.Postings }

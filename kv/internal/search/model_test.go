@@ -14,9 +14,9 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 var seeds = flag.Int("search.seeds", 3, "seeds of TestIndexAgreesWithScan")

@@ -9,7 +9,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestHighlightAndSummarize(t *testing.T) {

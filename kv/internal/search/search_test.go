@@ -14,7 +14,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // machine drives a store as a member does, and prints replies in RESP2.

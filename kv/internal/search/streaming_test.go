@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/size"
 )
 
 // orders returns an index of n hashes or documents. Their field n has ties and gaps, and several values in JSON.

@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
-	"diskv/tests/seed"
-	"diskv/tests/size"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/seed"
+	"diskv/tests/support/size"
 )
 
 // priceOf returns the work of a write.

@@ -8,7 +8,7 @@ import (
 	"diskv/internal/state/cold"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
-	"diskv/tests/coldtest"
+	"diskv/tests/support/coldtest"
 )
 
 // A new mode of the product needs all tests that exist. So with this build tag a store puts each value, however short, on a

@@ -17,7 +17,7 @@ import (
 	"diskv/kv"
 	"diskv/shard"
 	"diskv/snapshot"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // addModules adds a small and a large document, and a filter of several parts of an image.

@@ -27,7 +27,7 @@ import (
 	"diskv/kv/internal/types"
 	"diskv/shard"
 	"diskv/snapshot"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestEachRowHasItsTypeAndNoOtherNumberHasOne(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/server/internal/mempool"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // untilGone blocks until the client is gone, and ends the connection.

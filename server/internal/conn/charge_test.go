@@ -15,7 +15,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/mempool"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // networkDelays exceeds the time that a command and its reply spend in the virtual network.

@@ -21,7 +21,7 @@ import (
 	"diskv/server/internal/stats"
 	"diskv/server/lobby"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // fakeLoop executes a batch at once.

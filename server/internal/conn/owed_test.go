@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/sys/host"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 type slowSocket struct {

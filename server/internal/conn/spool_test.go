@@ -8,7 +8,7 @@ import (
 
 	"diskv/internal/sys/vfs"
 	"diskv/server/internal/mempool"
-	"diskv/tests/seed"
+	"diskv/tests/support/seed"
 )
 
 // fixedDisk has some bytes beside the spool.

@@ -10,7 +10,7 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/sockets"
 	"diskv/server/config"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestOnlyAMemberOfTheSourceGetsThePassword(t *testing.T) {

@@ -32,7 +32,7 @@ import (
 	"diskv/server/monitor"
 	"diskv/server/node"
 	"diskv/server/route"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // world is the member around one pipeline. It forwards, and the other member answers each command with its

@@ -8,7 +8,7 @@ import (
 
 	"diskv/server/internal/command"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestSlowLogNamesTheCause(t *testing.T) {

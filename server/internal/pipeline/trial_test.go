@@ -11,7 +11,7 @@ import (
 	"diskv/internal/atomicptr"
 	"diskv/replica"
 	"diskv/server/node"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // trialLoop is the event loop of a leader that declines the trials of the script "writer".

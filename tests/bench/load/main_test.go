@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/tests/bench/load/loop"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 func TestReportIsPrinted(t *testing.T) {

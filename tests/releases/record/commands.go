@@ -9,7 +9,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/state/upstream"
 	"diskv/kv"
-	"diskv/tests/mix"
+	"diskv/tests/support/mix"
 )
 
 func (r *recorder) pick(choices ...string) string { return choices[r.random.IntN(len(choices))] }

@@ -9,8 +9,8 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/script"
 	"diskv/kv"
-	"diskv/tests/process"
 	"diskv/tests/releases/site"
+	"diskv/tests/support/process"
 )
 
 // writes create every type, small and large. A percent sign stands for a tag. The expiry is

@@ -9,7 +9,7 @@ import (
 
 	"diskv/kv"
 	"diskv/tests/releases/goldenlog"
-	"diskv/tests/size"
+	"diskv/tests/support/size"
 )
 
 // slow names the chapters that find limits by bisection, use up whole budgets, or copy large values.

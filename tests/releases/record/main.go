@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"diskv/tests/process"
 	"diskv/tests/releases/site"
+	"diskv/tests/support/process"
 )
 
 func main() {

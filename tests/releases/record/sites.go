@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"diskv/internal/golden"
-	"diskv/tests/process"
 	"diskv/tests/releases/site"
+	"diskv/tests/support/process"
 )
 
 var ctx = context.Background()

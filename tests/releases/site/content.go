@@ -6,7 +6,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Ask sends the commands of a script over one connection, and returns it with their replies.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // names is a set of lines such as "command get".

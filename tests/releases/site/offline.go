@@ -13,7 +13,7 @@ import (
 	"diskv/kv"
 	"diskv/shard/master"
 	"diskv/snapshot"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Offline checks the stopped site with the tools, and describes the states that they

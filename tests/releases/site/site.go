@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Every site has these logins, this key, and these locations of backups.

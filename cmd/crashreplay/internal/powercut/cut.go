@@ -9,7 +9,7 @@ import (
 
 	"diskv/cmd/crashreplay/internal/drive"
 	"diskv/cmd/crashreplay/internal/volume"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // A cut comes after a random number of writes and flushes of one drive, up to these limits.

@@ -40,7 +40,7 @@ import (
 	"time"
 
 	"diskv/cmd/crashreplay/internal/volume"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Options configures a run.

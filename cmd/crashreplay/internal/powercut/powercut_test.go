@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process/workload"
 )
 
 // played returns the names of the scenarios of a plan, by their layouts.

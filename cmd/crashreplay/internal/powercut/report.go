@@ -7,7 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process/workload"
 )
 
 // Result is the result on one file system.

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Scenario is what happens in a round. It begins with ready members under load, and ends with all of them off.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"diskv/cmd/crashreplay/internal/volume"
-	"diskv/tests/process"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process"
+	"diskv/tests/support/process/workload"
 )
 
 // These kinds of violations show that a power cut has destroyed something.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"diskv/cmd/crashreplay/internal/volume"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // machine is a member with its disk.

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/tests/process"
-	"diskv/tests/process/workload"
+	"diskv/tests/support/process"
+	"diskv/tests/support/process/workload"
 )
 
 const (

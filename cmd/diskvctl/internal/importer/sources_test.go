@@ -15,7 +15,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 // serve answers one connection from a table of commands, and returns its address.

@@ -23,7 +23,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/sockets"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 const patience = time.Minute

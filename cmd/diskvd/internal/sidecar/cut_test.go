@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/bubble"
-	"diskv/tests/size"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/size"
 )
 
 // exchange is a pipeline, and the number of its replies if that differs from the number of its commands.

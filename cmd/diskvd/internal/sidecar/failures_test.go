@@ -20,8 +20,8 @@ import (
 	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // scenario runs a test with a group of some size behind a proxy, and a direct connection to its first member.

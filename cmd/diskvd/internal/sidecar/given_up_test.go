@@ -9,7 +9,7 @@ import (
 
 	"diskv/internal/sys/host"
 	"diskv/server"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestAMemberThatThawsDropsARoundThatItsProxyHasGivenUp(t *testing.T) {

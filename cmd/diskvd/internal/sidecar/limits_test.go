@@ -12,8 +12,8 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestTheEndOfAWorkerIsSeenBehindItsPipeline(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/bubble"
+	"diskv/tests/support/bubble"
 )
 
 func TestAMutedWriteThatExceedsALimitEndsItsConnection(t *testing.T) {

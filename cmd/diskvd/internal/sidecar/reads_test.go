@@ -9,7 +9,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/settle"
 	"diskv/internal/release"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 const fillVisitors = `EVAL "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end" 0`

@@ -9,8 +9,8 @@ import (
 
 	"diskv/kv"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // These tests play the proxy themselves, to see the member's side of a relay.

@@ -18,8 +18,8 @@ import (
 	"diskv/internal/sys/respconn"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestMain(m *testing.M) {

@@ -10,8 +10,8 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func TestASilentLinkIsReplaced(t *testing.T) {

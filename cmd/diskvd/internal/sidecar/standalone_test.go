@@ -16,9 +16,9 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/names"
 	"diskv/server"
-	"diskv/tests/bubble"
 	"diskv/tests/everycommand"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 func withSentinelPort(o *server.Options) {

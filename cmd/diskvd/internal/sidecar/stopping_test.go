@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 func TestAStoppingProxyDeliversTheJobsThatCannotReturn(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"diskv/internal/redis/resume"
 	"diskv/internal/release"
 	"diskv/server"
-	"diskv/tests/bubble"
-	"diskv/tests/inproc"
+	"diskv/tests/support/bubble"
+	"diskv/tests/support/inproc"
 )
 
 // hears requires the payloads of the next messages, and that a subscriber has no further ones.

@@ -16,7 +16,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/sys/collector"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func machine(t *testing.T) *kvtest.Machine {

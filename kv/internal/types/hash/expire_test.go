@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // brief returns a reply on one line.

@@ -9,7 +9,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func machine(t *testing.T) *kvtest.Machine {

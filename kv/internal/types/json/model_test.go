@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/kvtest"
-	"diskv/tests/seed"
+	"diskv/tests/support/kvtest"
+	"diskv/tests/support/seed"
 )
 
 var modelSeeds = flag.Uint64("json.seeds", 3, "seeds of TestDocumentsAgreeWithAPlainTree")

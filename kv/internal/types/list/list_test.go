@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestLargeListsMatchASlice(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestSmallSetsKeepTheOrderOfInsertionFromTheirLevelOn(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestLongStringsCostTheirTouchedPages(t *testing.T) {

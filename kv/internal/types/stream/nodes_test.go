@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // The numbers are those of Valkey 9.1: the greatest length of the stream, and the sum of its lengths after each addition.

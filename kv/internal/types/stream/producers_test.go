@@ -14,7 +14,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func producingMachine(t *testing.T) *kvtest.Machine {

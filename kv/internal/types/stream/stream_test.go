@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 // addEntries adds the IDs from first to last to the stream x.

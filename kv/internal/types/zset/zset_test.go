@@ -19,7 +19,7 @@ import (
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/value"
-	"diskv/tests/kvtest"
+	"diskv/tests/support/kvtest"
 )
 
 func TestBytesOfSortedSets(t *testing.T) {

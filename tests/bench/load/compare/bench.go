@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"diskv/tests/bench/load/loop"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // bench is a run in progress.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // The data at scale 1. No value compresses.

@@ -12,7 +12,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/shard"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // shardData fills the last shards of a cluster, which then move back and forth between two groups.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // filledGroup is a group of three with a dataset, whose followers lose their disks.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"diskv/tests/bench/load/loop"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // This part compares single nodes whose data is far larger than their memory. The machine may still have RAM for all

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"syscall"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // compareFailovers measures the longest wait of a client behind the proxy, when the leader is also the proxy's member and fails.

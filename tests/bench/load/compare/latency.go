@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Clients that wait for each reply slow down with the server, and so hide its stalls. Here requests are due at a fixed

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 
 	"github.com/prometheus/procfs"
 	"github.com/stretchr/testify/require"

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // memoryResults are the results of the part "memory".

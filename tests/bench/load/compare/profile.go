@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // profiles repeats every load on diskv, without a measurement, and writes a processor

@@ -13,7 +13,7 @@ import (
 )
 
 // proxy stands for the distance between two zones: it delays all bytes to and from a server
-// by the same time, without limiting their rate. The proxies of tests/process cannot do that.
+// by the same time, without limiting their rate. The proxies of tests/support/process cannot do that.
 // Their delays are random, spare forwarded commands and other servers, and use Go's timers.
 type proxy struct {
 	addr    string

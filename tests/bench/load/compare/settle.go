@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // All systems share the cores and the disk. So whatever one of them does in the background slows down the one

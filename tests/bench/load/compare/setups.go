@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Few deployments look like the main comparison. Applications connect through the proxy, the volumes of clouds have a slow fsync,

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // shape is a kind of value: a string, or a hash if it has fields.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // Many libraries send the commands of all callers over one connection, where reads and writes alternate. No load of

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // The systems in the order of the tables.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 
 	"github.com/prometheus/procfs"
 )

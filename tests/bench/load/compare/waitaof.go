@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"diskv/internal/redis/resp"
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // durableWaits follow each pipeline of writes to [waitingValkey], in the same round trip. They end when the primary and one replica

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"diskv/tests/process"
+	"diskv/tests/support/process"
 )
 
 // The other parts measure rates over loopback, which hides what an application waits for when the

@@ -15,7 +15,7 @@ import (
 
 	"diskv/client"
 	"diskv/internal/redis/resp"
-	"diskv/tests/inproc"
+	"diskv/tests/support/inproc"
 )
 
 // small returns the options of a short load.
