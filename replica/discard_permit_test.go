@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
@@ -280,24 +279,6 @@ func TestAMemberKeepsItsDataWithoutPermission(t *testing.T) {
 			require.ErrorAs(t, asking.r.Status().CopyError, new(*diskspace.Shortage))
 		})
 	}
-}
-
-func TestNoPermitBelowItsLevel(t *testing.T) {
-	g := newRig(t, 3, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
-	for _, m := range g.members {
-		m.level = release.Fourth
-	}
-	g.filter = func(e paxos.Envelope) bool {
-		_, standing := e.Message.(paxos.Standing)
-		require.False(t, standing)
-		return true
-	}
-	g.startAll()
-	g.run(2 * time.Second)
-	m := g.followers()[0]
-	g.leaveBehind(m)
-	g.run(10 * time.Second)
-	require.Empty(t, m.lost)
 }
 
 // A permission may arrive after the member has caught up, and has voted on later slots.

@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"diskv/internal/release"
 	"diskv/internal/state/diskspace"
 	"diskv/paxos"
 )
@@ -66,7 +65,7 @@ func (h valueHolders) leftAhead(id paxos.ReplicaID) bool {
 
 // fitsWithoutValues reports whether this member may give up its value files for the copy of a shortage, and would then have room.
 func (r *Replica) fitsWithoutValues(short *diskspace.Shortage) bool {
-	if r.levels.group < release.DiscardedValues || r.digests.discardedValues() {
+	if r.digests.discardedValues() {
 		return false
 	}
 	return short.Lacking <= short.Values && r.download.Refused().Snapshot.Slot > r.snapshots.newest.Slot

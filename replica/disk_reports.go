@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
 // diskReports holds what the members tell about their disks. Only a leader hears votes, and a new one has not heard
 // a member that is away. So each member tells all others once a second how far its log reaches, and whether its data is sound.
 type diskReports struct {
-	of [paxos.MaxReplicas]heardStanding
-	// spoken means that some member has sent a standing. That proves the feature level to a member whose own log lacks it.
-	spoken  bool
+	of      [paxos.MaxReplicas]heardStanding
 	firstAt time.Duration // arrival of the first one in this process; 0: none
 
 	kept    paxos.Slot // a commit index in this member's durable log
@@ -27,11 +24,7 @@ type heardStanding struct {
 	reportTime
 }
 
-// inUse reports whether the group understands standings. level is the one that this member knows.
-func (s *diskReports) inUse(level release.Level) bool { return s.spoken || level >= release.Standings }
-
 func (s *diskReports) hear(now time.Duration, from paxos.ReplicaID, m paxos.Standing) {
-	s.spoken = true
 	s.firstAt = cmp.Or(s.firstAt, now)
 	s.of[from] = heardStanding{Standing: m, reportTime: reportedAt(now)}
 }
@@ -84,24 +77,15 @@ func (s *diskReports) synced(sync uint64) {
 
 // sendStanding follows each report.
 func (r *Replica) sendStanding() {
-	if !r.diskReports.inUse(r.levels.group) || r.others() == 0 {
+	if r.others() == 0 {
 		return
 	}
 	m := r.ownStanding()
 	needed := r.neededDiscard()
 	m.Ask, m.WithVotes = r.discardPermit.ask(needed)
 	m.ForValues = needed == discardValues
-	r.out.broadcast(r.others(), standingAt(r.levels.group, m))
+	r.out.broadcast(r.others(), m)
 	r.onStanding(r.id.Index, m)
-}
-
-// standingAt returns a standing without the parts that a feature level lacks.
-func standingAt(level release.Level, m paxos.Standing) paxos.Standing {
-	if level < release.VerifiedHolders {
-		m.Verified = 0
-		m.VerifiedLog = 0
-	}
-	return m
 }
 
 // neededDiscard returns what this member must give up at present.
@@ -112,13 +96,6 @@ func (r *Replica) neededDiscard() discard {
 	}
 	crowded := r.reports.resources.Quarantined && r.diskBudget.crowded()
 	return discardForSpace(short, flows, crowded)
-}
-
-// hasten lets the next tick send the reports, because the others need news about a copy.
-func (s *diskReports) hasten(now time.Duration, level release.Level, rs *reports) {
-	if s.inUse(level) {
-		rs.sendAt = now
-	}
 }
 
 // sound reports whether this member has the whole state, and knows of no damage.
@@ -157,7 +134,7 @@ func (r *Replica) onStanding(from paxos.ReplicaID, m paxos.Standing) {
 	if !r.leading {
 		return
 	}
-	answer, given := judgePermit(holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, r.levels.group}, from)
+	answer, given := judgePermit(holders{r.now.Mono, r.core, &r.diskReports}, from)
 	switch {
 	case !given:
 	case from == r.id.Index:

@@ -48,16 +48,15 @@
 //	an old copy of a single node       old_copy.go           its log ends before the group grew; otherwise it keeps its files
 //	restored again after a start       forming.go            its group has run with another disk, and the backup still exists
 //	no space for a copy, even without  discard_permit.go     the permit: a quorum of other holders has each slot with its vote
-//	  the value files; or below 0.6
+//	  the value files
 //	the disk cannot read IDENTITY,     unreadable.go         the permit, which begins after the member's last vote
 //	  the log or the snapshot
 //	the same, with two voters          unreadable.go         the partner was in every quorum, and neither lags nor copies
-//	the same, below level 0.5          unreadable.go         a quorum of others has a leader, and neither lags nor copies
 //
-// From level 0.6, a member that needs space for a copy gives up only its value files, if that is enough. This is no lost disk, and
+// A member that needs space for a copy gives up only its value files, if that is enough. This is no lost disk, and
 // needs no permit: it keeps its log and its vote, and the source of the copy has verified a newer snapshot (discard_values.go).
 //
-// A member deletes its quarantine only with a permit too. In each of the last four rows, the others first verify their
+// A member deletes its quarantine only with a permit too. In each of the last three rows, the others first verify their
 // files (verification.go), so that the member does not give up the last intact copy of a value. holders.go says who counts for a permit.
 // If the others cannot apply the log without it, a member goes back to a snapshot in its quarantine, but never to its votes (quarantined.go).
 //

@@ -17,19 +17,20 @@ import (
 // [Options.FirstCommand] follows the level. Until then the leader still counts as founding, and so does
 // its successor.
 //
-// A sharded group takes no part. It follows its shardmasters; see [Replica.BeginAt].
+// A new sharded group takes the level of its shardmasters instead; see [Replica.BeginAt].
 
-// unwritten reports whether this replica has applied neither a batch nor a level entry.
+// unwritten reports whether this replica has applied neither a batch nor a level entry. An unused group of
+// release 0.1 looks the same, but has promised its clients the defaults of that release.
 func (l *levels) unwritten() bool {
-	return l.clock.Applied() == 0 && l.group == release.Initial && l.opts.Level > release.Initial && l.self.Service != paxos.ServiceSharded
+	return l.clock.Applied() == 0 && l.group == release.Initial && l.opts.Level > release.Initial && !l.inherited
 }
 
 func (l *levels) awaitsFirstCommand() bool {
-	return l.clock.Applied() == 0 && l.opts.FirstCommand != nil && l.group > release.Initial
+	return l.clock.Applied() == 0 && l.opts.FirstCommand != nil && l.group >= release.Floor
 }
 
 func (l *levels) founding(leading bool) bool {
-	return l.unwritten() && !l.inherited || leading && l.awaitsFirstCommand()
+	return l.unwritten() && l.self.Service != paxos.ServiceSharded || leading && l.awaitsFirstCommand()
 }
 
 // beginning reports whether the leader waits for the first level of a new group, also of a sharded one.
@@ -67,17 +68,14 @@ func (r *Replica) Founding() bool { return r.levels.founding(r.leading) }
 // AwaitsFirstCommand reports whether this replica has a first command, and its group has a level but no batch yet.
 func (r *Replica) AwaitsFirstCommand() bool { return r.levels.awaitsFirstCommand() }
 
-// tickFounding makes a leader write the first entry of its group. An empty batch records
-// that the group stays at the first level.
+// tickFounding makes a leader write the first entries of its group.
 func (r *Replica) tickFounding() {
 	l := &r.levels
 	switch {
-	case !r.leading || r.core.Applied() < r.core.Last():
+	case !r.Founding() || !r.leading || r.core.Applied() < r.core.Last():
 	case r.AwaitsFirstCommand():
 		r.proposeAtOnce([][]byte{r.opts.FirstCommand})
-	case l.inherited || l.all == release.Initial:
-		r.proposeAtOnce(nil)
-	case l.all != 0:
+	case l.all > l.group:
 		r.proposeLevel(l.all)
 	}
 }
@@ -87,14 +85,17 @@ func (r *Replica) tickFounding() {
 // it has the highest possible level. A group that has begun waits no longer for silent members.
 func (r *Replica) BeginAt(shardmasters release.Level) (ready bool) {
 	l := &r.levels
+	if l.mustRise() {
+		return false
+	}
 	if !r.leading || l.all == 0 {
-		ready = r.leading && (l.group > release.Initial || shardmasters <= l.group)
+		ready = r.leading && l.group > release.Initial
 		if r.leading && !ready {
 			l.awaitedUntil = r.now.Mono + levelFresh
 		}
 		return ready
 	}
-	first := min(l.all, shardmasters)
+	first := min(l.all, max(shardmasters, l.floor))
 	if first > l.group && r.core.Applied() == r.core.Last() {
 		r.proposeLevel(first)
 	}

@@ -13,7 +13,7 @@ import (
 func sameLevels(l release.Level) []release.Level { return []release.Level{l, l, l} }
 
 func TestNewGroupBeginsAtTheHighestCommonLevel(t *testing.T) {
-	for _, lowest := range []release.Level{release.First, release.Current, nextLevel} {
+	for _, lowest := range []release.Level{release.Floor, release.Current, nextLevel} {
 		g := newRig(t, 3, Options{})
 		g.members[0].level, g.members[1].level, g.members[2].level = nextLevel, lowest, nextLevel
 		g.startAll()
@@ -82,12 +82,10 @@ func TestUnusedGroupOfTheFirstReleaseIsNotNew(t *testing.T) {
 	g.startAll()
 	g.run(2 * time.Second)
 	require.Zero(t, m.r.core.Last())
-	for range 2 {
-		m.upgrade(release.Current)
-		g.run(time.Minute)
-		require.Equal(t, release.First, m.r.Level())
-		m.identity.Release = release.Current
-	}
+	m.upgrade(release.Current)
+	g.run(time.Minute)
+	require.Equal(t, release.Floor, m.r.Level())
+	require.EqualValues(t, 2, m.r.core.Applied(), "a level in the first slot would bring the defaults of a new group")
 }
 
 func TestLevelEntryRestartsTheDigest(t *testing.T) {

@@ -46,9 +46,9 @@ const (
 	maxYields     = 8
 )
 
-// send follows each report. Below its level a member may have been rolled back since its last report.
-func (p *optionReports) send(now time.Duration, level release.Level, others paxos.Members) {
-	if p.own == nil || level < release.GroupOptions {
+// send follows each report.
+func (p *optionReports) send(now time.Duration, others paxos.Members) {
+	if p.own == nil {
 		return
 	}
 	cannot, memory := p.resources.CannotArchive, p.resources.MemoryLimit
@@ -144,13 +144,10 @@ func (r *Replica) publishOptions() {
 
 func (r *Replica) tickProfiles() {
 	p := &r.optionReports
-	if p.own == nil || r.levels.group < release.GroupOptions || r.now.Mono < p.pollAt {
+	if p.own == nil || r.levels.group < release.Floor || r.now.Mono < p.pollAt {
 		return
 	}
 	p.pollAt = r.now.Mono + pollInterval
-	if !p.of[r.id.Index].known { // the level has just risen
-		p.send(r.now.Mono, r.levels.group, r.others())
-	}
 	if p.shouldYield(r.now.Mono, r.opts.electionTimeout(), r.leading) {
 		r.yieldArchive()
 	}
@@ -159,7 +156,7 @@ func (r *Replica) tickProfiles() {
 		return
 	}
 	edit, due := p.poll.Next(r.GroupOptions(), voters)
-	if first, lacking := p.own.FirstKey(r.GroupOptions()); lacking && r.levels.group >= release.EncryptedBackups {
+	if first, lacking := p.own.FirstKey(r.GroupOptions()); lacking {
 		edit, due = first, true // before the archive, which a member without this flag would otherwise write in plain text
 	}
 	if due && r.leading {

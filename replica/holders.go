@@ -3,7 +3,6 @@ package replica
 import (
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -20,8 +19,6 @@ type holders struct {
 	now         time.Duration
 	core        *paxos.Core
 	diskReports *diskReports
-	leader      paxos.ReplicaID
-	level       release.Level
 }
 
 func (h holders) standing(id paxos.ReplicaID) paxos.Standing { return h.diskReports.recent(h.now, id) }
@@ -43,11 +40,7 @@ func (h holders) spare(member paxos.ReplicaID, slot paxos.Slot) bool {
 // whole returns the whole holders for a member.
 func (h holders) whole(member paxos.ReplicaID) paxos.Members {
 	return h.core.Current().Where(func(id paxos.ReplicaID) bool {
-		verifier := id
-		if h.level < release.VerifiedHolders { // the others cannot tell, and the leader's intact copy must do
-			verifier = h.leader
-		}
-		return holdsData(h.standing(id)) && h.standing(verifier).Verified.Has(member)
+		return holdsData(h.standing(id)) && h.standing(id).Verified.Has(member)
 	})
 }
 

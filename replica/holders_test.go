@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -41,7 +40,7 @@ func TestWhoCountsAsAHolder(t *testing.T) {
 			g.run(time.Second)
 			r.diskReports.hear(r.now.Mono, r.id.Index, tt.leader)
 			r.diskReports.hear(r.now.Mono, other.index, tt.other)
-			require.Equal(t, tt.spared, holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, release.Current}.spare(asking.index, 0))
+			require.Equal(t, tt.spared, holders{r.now.Mono, r.core, &r.diskReports}.spare(asking.index, 0))
 		})
 	}
 }
@@ -61,43 +60,33 @@ func TestLogHoldersNeedOneWholeHolder(t *testing.T) {
 	for _, m := range g.followers() {
 		r.diskReports.hear(r.now.Mono, m.index, paxos.Standing{Ask: 1, WithVotes: true, VerifiedLog: 7})
 	}
-	h := holders{r.now.Mono, r.core, &r.diskReports, r.id.Index, release.Current}
+	h := holders{r.now.Mono, r.core, &r.diskReports}
 	require.Equal(t, 2, h.ofLog(r.id.Index).Size())
 	require.False(t, h.spare(r.id.Index, 0))
 }
 
 func TestDataGoesOnlyAfterTheHoldersHaveVerifiedTheirFiles(t *testing.T) {
-	for _, level := range []release.Level{release.Fifth, release.Current} {
-		for _, quarantine := range []bool{false, true} {
-			t.Run(fmt.Sprint(level, "_", quarantine), func(t *testing.T) {
-				g := smallLogsAt(t, 3, level)
-				asking, holder := g.followers()[0], g.followers()[1]
-				if level < release.VerifiedHolders {
-					holder = g.leader()
-					g.filter = func(e paxos.Envelope) bool {
-						m, _ := e.Message.(paxos.Standing)
-						require.Zero(t, m.Verified|m.VerifiedLog)
-						return true
-					}
-				}
-				gaveUp := func() bool {
-					g.run(10 * time.Second)
-					return asking.lost != "" || asking.discards > 0
-				}
-				holder.slowScrub = true
-				g.leaveBehind(asking)
-				if quarantine {
-					asking.shortage.Quarantined = 100
-				}
-				require.False(t, gaveUp())
-				holder.slowScrub = false
-				holder.rotten = true
-				require.False(t, gaveUp())
-				holder.rotten = false
-				require.True(t, gaveUp())
-				require.Equal(t, 1, holder.scrubs)
-			})
-		}
+	for _, quarantine := range []bool{false, true} {
+		t.Run(fmt.Sprint(quarantine), func(t *testing.T) {
+			g := smallLogs(t, 3)
+			asking, holder := g.followers()[0], g.followers()[1]
+			gaveUp := func() bool {
+				g.run(10 * time.Second)
+				return asking.lost != "" || asking.discards > 0
+			}
+			holder.slowScrub = true
+			g.leaveBehind(asking)
+			if quarantine {
+				asking.shortage.Quarantined = 100
+			}
+			require.False(t, gaveUp())
+			holder.slowScrub = false
+			holder.rotten = true
+			require.False(t, gaveUp())
+			holder.rotten = false
+			require.True(t, gaveUp())
+			require.Equal(t, 1, holder.scrubs)
+		})
 	}
 }
 
@@ -114,19 +103,17 @@ func TestEachNeedToGiveUpDataHasItsOwnScrub(t *testing.T) {
 }
 
 func TestAnUnreadableDiskWaitsForAScrubThatOutlastsItsStarts(t *testing.T) {
-	for _, level := range []release.Level{release.Fourth, release.Current} {
-		for _, size := range []int{2, 3} {
-			g := smallLogsAt(t, size, level)
-			m, holder := g.followers()[0], g.leader()
-			holder.slowScrub = true
-			for range 2 {
-				m.startUnreadable()
-				require.False(t, m.awaitSpared())
-			}
-			holder.slowScrub = false
+	for _, size := range []int{2, 3} {
+		g := smallLogs(t, size)
+		m, holder := g.followers()[0], g.leader()
+		holder.slowScrub = true
+		for range 2 {
 			m.startUnreadable()
-			require.True(t, m.awaitSpared())
-			require.Equal(t, 1, holder.scrubs)
+			require.False(t, m.awaitSpared())
 		}
+		holder.slowScrub = false
+		m.startUnreadable()
+		require.True(t, m.awaitSpared())
+		require.Equal(t, 1, holder.scrubs)
 	}
 }

@@ -77,7 +77,7 @@ func (r *Replica) SnapshotWritten(offset int64, loaded *LoadedSnapshot, err erro
 	case loaded == nil:
 		begun := r.download.Written(r.transferFacts(), offset)
 		if begun {
-			r.diskReports.hasten(r.now.Mono, r.levels.group, &r.reports)
+			r.reports.sendAt = r.now.Mono // the others need news about the copy
 		}
 	default:
 		r.download.End()

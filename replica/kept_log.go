@@ -54,12 +54,9 @@ func (k *keptLog) start(core *paxos.Core) {
 	}
 }
 
-// lower returns the slot up to which the log may go, if snapshots cover another one. heard says whether the members send standings.
-func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
-	drop := min(k.forCopies(now, covered, core, others), k.forAbsent(now, covered, core, others, heard))
-	if heard {
-		drop = min(drop, k.forQuorum(now, covered, core, others))
-	}
+// lower returns the slot up to which the log may go, if snapshots cover another one.
+func (k *keptLog) lower(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
+	drop := min(k.forCopies(now, covered, core, others), k.forAbsent(now, covered, core, others), k.forQuorum(now, covered, core, others))
 	k.active = drop < covered
 	return drop
 }
@@ -109,13 +106,13 @@ func (k *keptLog) copyMayNotFit(now time.Duration, voters paxos.Members) bool {
 // lacksProof reports whether the log has no entry left, as after a healing. In place of forQuorum, one more slot must then bring the
 // commit index to the disks of the others.
 func (k *keptLog) lacksProof(core *paxos.Core, others paxos.Members) bool {
-	return core.Last() < core.LogStart() && others != 0 && k.diskReports.spoken && k.snapshots.inFiles() > 0
+	return core.Last() < core.LogStart() && others != 0 && k.snapshots.inFiles() > 0
 }
 
 // quorumShare is the divisor of SnapshotMinBytes for the most log of forQuorum, because a standing may be a second old.
 const quorumShare = 4
 
-func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members, heard bool) paxos.Slot {
+func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.Core, others paxos.Members) paxos.Slot {
 	limit := k.snapshots.inFiles()
 	if limit == 0 || !k.diskBudget.mayKeepLog() {
 		return covered
@@ -129,7 +126,7 @@ func (k *keptLog) forAbsent(now time.Duration, covered paxos.Slot, core *paxos.C
 	for id := range others.All() {
 		if standing := &k.diskReports.of[id]; standing.known {
 			keepAfter(standing.Kept)
-		} else if heard {
+		} else {
 			keepAfter(k.floor)
 		}
 		dropped := core.LogStart() - 1

@@ -17,6 +17,7 @@ import (
 // once, their states would differ. So new behaviour waits for a level entry in the log. Each member announces
 // the highest level that it supports in its reports, and the leader proposes that entry when all have
 // supported it for the upgrade delay. Until then the group can be rolled back to the older release.
+// Levels below the floor have their own rule, in floor.go.
 type levels struct {
 	opts    *Options
 	self    *Identity
@@ -24,6 +25,7 @@ type levels struct {
 	reports *reports
 	out     *outbox
 
+	floor  release.Level // the lowest at which this member serves
 	group  release.Level // in force, by the log
 	all    release.Level // supported by every member
 	next   release.Level // all, but at most limit
@@ -129,24 +131,27 @@ func (r *Replica) FinishUpgrade() bool {
 // LimitLevel sets the highest level that the rest of a sharded cluster supports.
 func (r *Replica) LimitLevel(l release.Level) { r.levels.limit = l }
 
-// tickLevels gives the core the election timeout of the group's level. It follows the members' reports,
-// and raises the level after the delay.
+// tickLevels follows the members' reports, and raises the level when that is due.
 func (r *Replica) tickLevels() {
 	l := &r.levels
-	switch first := r.opts.FirstElectionTimeout; {
-	case first == 0:
-	case l.group == release.Initial && !r.Founding():
-		r.core.SetElectionTimeout(first)
-	default:
-		r.core.SetElectionTimeout(r.opts.electionTimeout())
-	}
-	switch fresh := l.survey(r.now.Mono, r.others(), r.leading); {
-	case l.unwritten() || l.awaitsFirstCommand():
+	fresh := l.survey(r.now.Mono, r.others(), r.leading)
+	switch {
+	case l.unwritten():
+		r.tickFounding()
+	case l.belowFloor():
+		r.riseToFloor()
+	case l.awaitsFirstCommand():
 		r.tickFounding()
 	case r.leading && fresh && l.riseDue(r.now.Mono):
-		r.proposeBatch(nil) // dates the rise, so that a restore to an earlier moment has the old level
-		r.proposeLevel(l.next)
+		r.proposeRise(l.next)
 	}
+}
+
+// proposeRise proposes a level behind an empty batch. The batch dates the rise, so that a restore to an
+// earlier moment has the old level. It also shows the state machine that the group is not new.
+func (r *Replica) proposeRise(to release.Level) {
+	r.proposeAtOnce(nil)
+	r.proposeLevel(to)
 }
 
 func (r *Replica) proposeLevel(l release.Level) {

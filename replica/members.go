@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -101,7 +100,7 @@ func (r *Replica) shared() bool { return r.id.Size > 1 || r.Members().Number > 0
 func (r *Replica) sendNotice(to paxos.Members) {
 	if m := r.Members(); m.Number > 0 && r.core != nil {
 		for id := range (to & r.others()).All() {
-			if r.oldCopy.grown != 0 && r.levels.group >= release.JoinDates {
+			if r.oldCopy.grown != 0 {
 				r.out.send(id, paxos.Joined{Wall: r.oldCopy.grown})
 			}
 			r.out.send(id, paxos.MemberNotice{Membership: *m})

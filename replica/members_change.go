@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -79,10 +78,6 @@ func noSuchMember(m *paxos.Membership, id paxos.ReplicaID) error {
 	return fmt.Errorf("the group has no member %d, only %v: see diskvctl member list", id, m.All())
 }
 
-func errFixedMembers(group release.Level) error {
-	return errors.New(release.TooNew("a change of the members", release.MemberChanges, group)[len("ERR "):])
-}
-
 // mayChange returns nil if this replica can judge and propose a change now.
 func (r *Replica) mayChange() error {
 	switch {
@@ -90,10 +85,8 @@ func (r *Replica) mayChange() error {
 		return ErrNotLeader
 	case r.levels.beginning(r.now.Mono, r.leading):
 		return pending("%s", r.levels.foundingWhy(r.others()))
-	case r.levels.group < release.MemberChanges && r.core.Applied() < r.core.Last() && r.group.justElected(r.now.Mono, r.opts.electionTimeout()):
-		return pending("the leader applies its log")
-	case r.levels.group < release.MemberChanges:
-		return errFixedMembers(r.levels.group)
+	case r.levels.belowFloor():
+		return pending("%s", r.belowFloorWhy())
 	case r.Members().Number > r.core.Members().Number:
 		return pending("another member knows a later change")
 	}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
@@ -267,17 +266,11 @@ func TestOnlyVoterKeepsItsAddressWhileAMemberJoins(t *testing.T) {
 	g.mustChange(move)
 }
 
-func TestChangesNeedALeaderAndTheSecondLevel(t *testing.T) {
+func TestChangesNeedALeader(t *testing.T) {
 	g := formed(t, 3, Options{})
 	add := MemberChange{Kind: AddMember, Address: "new"}
 	_, err := g.followers()[0].r.ChangeMembers(add)
 	require.ErrorIs(t, err, ErrNotLeader)
-
-	g = newRig(t, 3, Options{})
-	g.members[2].level = release.First
-	g.startAll()
-	_, err = g.change(add)
-	require.ErrorContains(t, err, "needs feature level 0.2")
 }
 
 func TestPlannerRemovesOnlyWhatTheMajorityCanSpare(t *testing.T) {

@@ -70,26 +70,24 @@ func TestOnlyADispensableMemberIsOutgrown(t *testing.T) {
 	require.False(t, g.members[0].r.Outgrown(), "the majority needs it")
 }
 
-func TestBatchesCarryTheWorkingMemoryFromTheSecondLevelOn(t *testing.T) {
-	for level, want := range map[release.Level]int64{release.First: 0, release.Second: sizing.MinWorking + 500} {
-		g := newRig(t, 3, Options{})
-		g.members[0].level = level
-		g.startAll()
-		for i, m := range g.members {
-			m.r.SetResources(Resources{MemoryLimit: uint64(2000 + 1000*i)})
-			m.r.CapMemory(100)
-		}
-		g.run(3 * memberReportInterval)
-		g.set("set a 1")
-		log := g.leader().log
-		e, err := ReadEntry(log[len(log)-1])
-		require.NoError(t, err)
-		b, err := ReadBatch(e.Value)
-		require.NoError(t, err)
-		require.Equal(t, want, b.WorkingMemory)
-		for _, m := range g.members {
-			require.Equal(t, max(want, sizing.MinWorking), m.machine().working)
-		}
+func TestBatchesCarryTheWorkingMemory(t *testing.T) {
+	const want int64 = sizing.MinWorking + 500
+	g := newRig(t, 3, Options{})
+	g.startAll()
+	for i, m := range g.members {
+		m.r.SetResources(Resources{MemoryLimit: uint64(2000 + 1000*i)})
+		m.r.CapMemory(100)
+	}
+	g.run(3 * memberReportInterval)
+	g.set("set a 1")
+	log := g.leader().log
+	e, err := ReadEntry(log[len(log)-1])
+	require.NoError(t, err)
+	b, err := ReadBatch(e.Value)
+	require.NoError(t, err)
+	require.Equal(t, want, b.WorkingMemory)
+	for _, m := range g.members {
+		require.Equal(t, want, m.machine().working)
 	}
 }
 
@@ -120,21 +118,18 @@ func TestSurvivorWithLittleMemoryEvictsNothing(t *testing.T) {
 	require.Greater(t, m.nextBatchLimit(&paxos.Membership{Voters: paxos.Only(0), Joining: paxos.Only(1)}), int64(1000))
 }
 
-func TestRoomGrowsWithTheLevel(t *testing.T) {
+func TestRoomFollowsTheMemoryLimit(t *testing.T) {
 	const gib = 1 << 30
-	for level, want := range map[release.Level]int64{release.Second: gib / 4, release.RoomForData: sizing.Room(gib, release.RoomForData)} {
-		g := newRig(t, 3, Options{})
-		g.members[0].level = level
-		g.startAll()
-		for _, m := range g.members {
-			m.r.SetResources(Resources{MemoryLimit: gib, EarlierMemoryLimit: gib / 2})
-		}
-		g.run(3 * memberReportInterval)
-		g.set("set a 1")
-		g.run(2 * memberReportInterval)
-		g.set("set a 2")
-		require.Equal(t, want, g.leader().machine().limit)
+	g := newRig(t, 3, Options{})
+	g.startAll()
+	for _, m := range g.members {
+		m.r.SetResources(Resources{MemoryLimit: gib, EarlierMemoryLimit: gib / 2})
 	}
+	g.run(3 * memberReportInterval)
+	g.set("set a 1")
+	g.run(2 * memberReportInterval)
+	g.set("set a 2")
+	require.Equal(t, sizing.Room(gib, release.Current), g.leader().machine().limit)
 }
 
 func TestMeasuredRoomLowersTheLimitToAQuarterAtMost(t *testing.T) {
@@ -168,7 +163,6 @@ func TestALowerDefaultLeavesTheDataItsRoom(t *testing.T) {
 func TestHeavyDataBelowHalfKeepsItsWorkingMemory(t *testing.T) {
 	const gib = 1 << 30
 	g := newRig(t, 3, Options{})
-	g.members[0].level = release.RoomForData
 	g.startAll()
 	for i, m := range g.members {
 		m.r.SetFlags(groupopt.Flags{})
@@ -185,7 +179,6 @@ func TestHeavyDataBelowHalfKeepsItsWorkingMemory(t *testing.T) {
 
 func TestTheFirstLowerRoomIsReportedAtOnce(t *testing.T) {
 	g := newRig(t, 3, Options{})
-	g.members[0].level = release.RoomForData
 	g.startAll()
 	own := Resources{MemoryLimit: sizing.LeastHeld}
 	for _, m := range g.members {

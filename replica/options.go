@@ -108,6 +108,14 @@ func (o *Options) setDefaults() {
 	o.UndoTime = cmp.Or(o.UndoTime, time.Hour)
 }
 
+// floor returns the lowest level at which this replica serves. The earlier releases that tests play had no floor.
+func (o *Options) floor() release.Level {
+	if o.Level < release.Current {
+		return release.Initial
+	}
+	return release.Floor
+}
+
 // probeInterval is the longest silence of an origin with open requests. The leader drops its
 // waits after an election timeout.
 func (o *Options) probeInterval() time.Duration { return o.electionTimeout() / 4 }

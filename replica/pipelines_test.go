@@ -45,17 +45,13 @@ func TestFramedBatchGolden(t *testing.T) {
 	require.Equal(t, raw, b, "earlier versions have no frames")
 }
 
-// numberingAt returns a group of three with origins.
-func numberingAt(t *testing.T, level release.Level) *rig {
+// numberingGroup returns a group of three with origins.
+func numberingGroup(t *testing.T) *rig {
 	t.Helper()
 	g := newRig(t, 3, Options{})
-	for _, m := range g.members {
-		m.level = level
-	}
 	g.numbering = true
 	g.startAll()
 	g.run(3 * time.Second)
-	require.Equal(t, level, g.leader().r.Level())
 	return g
 }
 
@@ -79,11 +75,9 @@ func (g *rig) framesOf(commands ...string) (replies []string, frames int) {
 }
 
 func TestSmallCommandsOfAPipelineShareAFrame(t *testing.T) {
-	for level, want := range map[release.Level]int{release.Third: 5, release.FramedPipelines: 3} {
-		replies, frames := numberingAt(t, level).framesOf("set a 1", "set b 2", "set c "+largeValue, "set d 4", "set e 5")
-		require.Equal(t, []string{"1", "2", "3", "4", "5"}, replies)
-		require.Equal(t, want, frames, "at level %v", level)
-	}
+	replies, frames := numberingGroup(t).framesOf("set a 1", "set b 2", "set c "+largeValue, "set d 4", "set e 5")
+	require.Equal(t, []string{"1", "2", "3", "4", "5"}, replies)
+	require.Equal(t, 3, frames)
 }
 
 // meddler is a dispatcher that refuses one command, and puts its own behind another.
@@ -122,7 +116,7 @@ func TestDispatcherActsBetweenTheCommandsOfAFrame(t *testing.T) {
 		{meddler{refuses: "set b 2"}, []string{"1", "-no", "2"}, 3, []bool{false, true}},
 		{meddler{wakes: "set a 1"}, []string{"1", "3", "4"}, 4, []bool{false, false, true}},
 	} {
-		g := numberingAt(t, release.Current)
+		g := numberingGroup(t)
 		tc.r = g.leader().r
 		tc.r.SetDispatcher(&tc.meddler)
 		replies, frames := g.framesOf("set a 1", "set b 2", "set c 3")

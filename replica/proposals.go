@@ -228,9 +228,9 @@ func (r *Replica) proposeQueue() {
 	}
 }
 
-// proposeBatch proposes a batch, unless a new group waits for its first level.
+// proposeBatch proposes a batch, unless the group waits for a level.
 func (r *Replica) proposeBatch(cmds [][]byte) (paxos.Slot, bool) {
-	if r.Founding() {
+	if r.awaitsLevel() {
 		return 0, false
 	}
 	return r.proposeAtOnce(cmds)

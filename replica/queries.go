@@ -41,7 +41,7 @@ func (r *Replica) admitRead(q query) {
 	case r.core.SoleVoter():
 		r.reads.ask(q, ReadLocal, r.leading) // it is its own quorum
 		return
-	case !a.Local || !r.machine.localReads():
+	case !a.Local || !r.machine.localReads() || r.levels.belowFloor():
 		r.reads.ask(q, ReadLeasesOff, r.leading)
 		return
 	default:
@@ -99,9 +99,9 @@ func (r *Replica) Suspended() {
 // behind the leader's. Expiry follows the log time of the last applied slot.
 //
 // The outcome is NotLeader if this replica follows no leader, has not recovered
-// from the loss of its disk, or is replacing a wrong state.
+// from the loss of its disk, is replacing a wrong state, or is below the floor.
 func (r *Replica) ReadStale(t Token, q []byte, allow *Allowance) {
-	if r.core == nil || r.HasLostDisk() || !r.hasLeader || r.suspect() {
+	if r.core == nil || r.HasLostDisk() || !r.hasLeader || r.suspect() || r.levels.belowFloor() {
 		r.out.reply(t, NotLeader, nil)
 		return
 	}
@@ -290,7 +290,7 @@ func (r *Replica) askMachine(dst []byte, q *query) (reply []byte, long LongRead,
 // proposeTime proposes an empty batch if one is needed, so that log time
 // catches up with the leader's clock. It reports whether it proposed one.
 func (r *Replica) proposeTime() bool {
-	if !r.reads.timeEntry.wanted || !r.leading || r.Founding() || r.clock.Doubts() {
+	if !r.reads.timeEntry.wanted || !r.leading || r.awaitsLevel() || r.clock.Doubts() {
 		return false
 	}
 	slot, ok := r.proposeBatch(nil)

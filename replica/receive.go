@@ -1,6 +1,9 @@
 package replica
 
-import "diskv/paxos"
+import (
+	"diskv/internal/release"
+	"diskv/paxos"
+)
 
 // Heard reports that bytes of another member have arrived.
 func (r *Replica) Heard(from paxos.ReplicaID) {
@@ -80,13 +83,11 @@ func (r *Replica) Receive(e paxos.Envelope) {
 			r.core.LoseDisk(why)
 		}
 	case paxos.Report:
+		r.refuseOldRelease(e.From, release.Level(m.Level))
 		r.hearClock(e.From, m.Clock)
 		r.reports.of[e.From] = heardReport{Report: m, reportTime: reportedAt(r.now.Mono)}
 		if r.leading {
 			r.reports.spareDisks(r.now.Mono, r.core, r.Members(), r.id.Index)
-		}
-		if !r.diskReports.inUse(r.levels.group) { // its disk is readable, and no standing will say so
-			r.verification.end(e.From)
 		}
 	case paxos.Profile:
 		r.optionReports.hear(r.now.Mono, e.From, m)

@@ -76,7 +76,7 @@ func (r *Replica) tickRecovery() {
 		rc.lookAt = r.now.Mono + time.Second
 		r.form.sayHello(r.others())
 	}
-	serving := r.core != nil && r.hasLeader && r.id.Phase == PhaseMember && !r.Founding()
+	serving := r.core != nil && r.hasLeader && r.id.Phase == PhaseMember && !r.Founding() && !r.levels.mustRise()
 	if r.waitLog.due(r.now.Mono, !serving && (r.shared() || r.core == nil), r.id.Phase) {
 		_, why := r.Ready()
 		r.waitLog.say(r.now.Mono, why, &r.out)

@@ -215,7 +215,7 @@ func (r *Replica) connectParts() {
 	r.verification = verification{out: &r.out}
 	r.lowDisk = lowDisk{diskBudget: &r.diskBudget, reports: &r.reports, snapshots: &r.snapshots}
 	r.memory = memory{machine: &r.machine, reports: &r.reports, level: &r.levels.group}
-	r.levels = levels{opts: &r.opts, self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
+	r.levels = levels{opts: &r.opts, floor: r.opts.floor(), self: &r.id, clock: &r.clock, reports: &r.reports, out: &r.out}
 	r.optionReports = optionReports{self: r.id.Index, resources: &r.reports.resources, out: &r.out}
 	r.form = forming{self: &r.id, group: &r.group, rand: r.rand, out: &r.out}
 	r.intake.self = r.id.Index
@@ -362,8 +362,8 @@ func (r *Replica) updateRole() {
 		if ok {
 			r.leaderChanges++
 			r.out.event("group has a leader", "leader", id, "ballot", r.core.Promised().String())
-			if r.clock.Applied() == 0 {
-				r.reports.sendAt = r.now.Mono // the leader of a new group waits for this member's level
+			if r.levels.belowFloor() {
+				r.reports.sendAt = r.now.Mono // the leader waits for this member's level
 			}
 		} else {
 			r.out.event("group has no leader")
@@ -395,7 +395,7 @@ func (r *Replica) updateRole() {
 		r.values.gate.reset(r.values.fetcher)
 		r.reads.stepDown()
 		r.captures.drop()
-		r.transfersEnded(r.transfers.StepDown(r.transferFacts()))
+		r.transfersEnded(r.transfers.StepDown())
 	}
 }
 
@@ -460,7 +460,7 @@ func (r *Replica) turn() error {
 	if r.clock.Doubts() {
 		r.reviewTime()
 	}
-	if !r.clock.Doubts() {
+	if !r.holdsRequests() {
 		r.proposeQueue()
 		if id, ok := r.reads.leader.confirmGathered(); ok {
 			r.core.Read(id)
@@ -481,6 +481,9 @@ func (r *Replica) turn() error {
 		}
 	}
 }
+
+// holdsRequests reports whether the commands and reads of a leader must wait for its time or its level.
+func (r *Replica) holdsRequests() bool { return r.clock.Doubts() || r.levels.belowFloor() }
 
 // takeReady moves the requests of the core into the output.
 func (r *Replica) takeReady(rd paxos.Ready) {

@@ -220,7 +220,7 @@ func (r *Replica) tickReports() {
 	r.reports.of[r.id.Index] = heardReport{Report: report, reportTime: reportedAt(r.now.Mono)}
 	r.sendNotice(r.others())
 	r.out.broadcast(r.others(), report)
-	r.optionReports.send(r.now.Mono, r.levels.group, r.others())
+	r.optionReports.send(r.now.Mono, r.others())
 	r.sendStanding()
 	if r.leading {
 		r.reports.spareDisks(r.now.Mono, r.core, r.Members(), r.id.Index)

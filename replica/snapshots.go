@@ -324,7 +324,7 @@ func (r *Replica) SnapshotSaved(info SnapshotInfo, err error) {
 func (r *Replica) dropCovered() {
 	oldestSnapshot := r.transfers.LowestSlot(r.snapshots.newest.Slot)
 	r.out.DropSnapshots = r.values.kept.lower(oldestSnapshot, r.values.keepsForPeer())
-	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others(), r.diskReports.inUse(r.levels.group))
+	through := r.keptLog.lower(r.now.Mono, oldestSnapshot, r.core, r.others())
 	if through >= r.core.LogStart() {
 		r.core.Truncated(through)
 	}

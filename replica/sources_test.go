@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica/internal/transfer"
 )
@@ -21,27 +20,22 @@ func (g *rig) third(m *member) *member {
 	return nil
 }
 
-func TestAFollowerIsTheSourceFromLevelFive(t *testing.T) {
-	for _, level := range []release.Level{release.Fourth, release.Current} {
-		g, lagging := farBehind(t, 3, level)
-		source := g.third(lagging)
-		if level == release.Fourth {
-			source = g.leader()
-		}
-		sent := g.countChunks()
-		g.heal()
-		g.run(300 * time.Millisecond)
-		require.True(t, lagging.said("snapshot installed"), "the offer does not wait for its timer")
-		require.Equal(t, chunkCount{source.r.snapshots.newest.Size, paxos.Only(source.index)}, *sent)
-		require.Zero(t, g.leader().r.transfers.Receivers()|source.r.transfers.Receivers())
-		g.requireConverged()
-	}
+func TestAFollowerIsTheSource(t *testing.T) {
+	g, lagging := farBehind(t, 3)
+	source := g.third(lagging)
+	sent := g.countChunks()
+	g.heal()
+	g.run(300 * time.Millisecond)
+	require.True(t, lagging.said("snapshot installed"), "the offer does not wait for its timer")
+	require.Equal(t, chunkCount{source.r.snapshots.newest.Size, paxos.Only(source.index)}, *sent)
+	require.Zero(t, g.leader().r.transfers.Receivers()|source.r.transfers.Receivers())
+	g.requireConverged()
 }
 
 func TestACopySurvivesChangesOfTheLeader(t *testing.T) {
 	for _, fromLeader := range []bool{false, true} {
 		for changes := 1; changes <= 2; changes++ {
-			g, lagging := farBehind(t, 3, release.Current)
+			g, lagging := farBehind(t, 3)
 			if fromLeader {
 				g.third(lagging).crowd()
 				g.run(2 * time.Second)
@@ -78,7 +72,7 @@ func TestACopyBeginsAgainWithoutItsSource(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, lagging := farBehind(t, 5, release.Current)
+			g, lagging := farBehind(t, 5)
 			source := g.members[g.holdCopy(lagging).Source]
 			require.NotSame(t, g.leader(), source)
 			fail(source)
@@ -95,7 +89,7 @@ func TestACopyBeginsAgainWithoutItsSource(t *testing.T) {
 }
 
 func TestTheLeaderSendsWhatAFollowerCannotDeliver(t *testing.T) {
-	g, lagging := farBehind(t, 3, release.Current)
+	g, lagging := farBehind(t, 3)
 	other := g.third(lagging)
 	g.heal()
 	g.filter = func(e paxos.Envelope) bool { return e.From != other.index || e.To != lagging.index }
@@ -121,7 +115,7 @@ func TestAFollowerWithAnotherDigestIsNoSource(t *testing.T) {
 }
 
 func TestAFollowerWithAnOldSnapshotIsNoSource(t *testing.T) {
-	g, lagging := farBehind(t, 3, release.Current)
+	g, lagging := farBehind(t, 3)
 	g.fill(3)
 	g.leader().r.TakeSnapshot()
 	g.run(transfer.Timeout + 2*time.Second)
@@ -134,7 +128,7 @@ func TestAFollowerWithAnOldSnapshotIsNoSource(t *testing.T) {
 }
 
 func TestOnlyTheLeaderBeginsACopy(t *testing.T) {
-	g, lagging := farBehind(t, 3, release.Current)
+	g, lagging := farBehind(t, 3)
 	lead, other := g.leader(), g.third(lagging)
 	g.heal()
 	g.filter = func(e paxos.Envelope) bool { _, referral := e.Message.(paxos.SnapshotReferral); return !referral }
@@ -148,7 +142,7 @@ func TestOnlyTheLeaderBeginsACopy(t *testing.T) {
 
 // Without that log, a member would need one copy after the other while the writes go on.
 func TestTheLogStaysUntilAMemberHasCaughtUp(t *testing.T) {
-	g, lagging := farBehind(t, 3, release.Current)
+	g, lagging := farBehind(t, 3)
 	held := g.holdCopy(lagging)
 	g.filter = func(e paxos.Envelope) bool {
 		_, entries := e.Message.(paxos.Accept)

@@ -268,6 +268,8 @@ func (r *Replica) Ready() (ok bool, why string) {
 		return false, fmt.Sprintf("this member lost its disk and is recovering: slot %d of %d; it does not vote yet", r.core.Applied(), r.core.Commit())
 	case r.Founding():
 		return false, r.levels.foundingWhy(r.others())
+	case r.levels.mustRise():
+		return false, r.belowFloorWhy()
 	}
 	return true, ""
 }

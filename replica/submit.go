@@ -27,7 +27,7 @@ const replyTooLarge = "-OOM not executed: the command is too large for the membe
 // Numbers reports whether the members of the group number their commands. Otherwise only a
 // leader takes requests, and a change of the leader can leave their outcome unknown.
 func (r *Replica) Numbers() bool {
-	return r.machine.numbering != nil && r.levels.group >= release.NumberedCommands && r.shared()
+	return r.machine.numbering != nil && r.levels.group >= release.Floor && r.shared()
 }
 
 // Submit requests the execution of a command at any member that [Replica.Serves]. The group
@@ -63,7 +63,7 @@ func (r *Replica) SubmitForGood(t Token, cmd []byte) {
 // pipelines may then overtake the command, and the caller must bound the memory of such commands.
 // A pipeline should have at most one.
 func (r *Replica) Splits(length int) bool {
-	return length > WindowPieces*r.opts.PieceBytes && r.levels.group >= release.CommandsInPieces && r.machine.numbering != nil
+	return length > WindowPieces*r.opts.PieceBytes && r.levels.group >= release.Floor && r.machine.numbering != nil
 }
 
 func (r *Replica) submit(c sender.Command) {
@@ -135,7 +135,6 @@ func (r *Replica) senderFacts() sender.Facts {
 	return sender.Facts{
 		Now: r.now.Mono, Ballot: r.core.Promised(), HasLeader: r.hasLeader, Applied: r.core.Applied(),
 		Origins: r.machine.origins(), MidSlot: !r.exec.whole(), Suspect: r.suspect(),
-		FramesPipelines: r.levels.group >= release.FramedPipelines,
 	}
 }
 

@@ -71,7 +71,7 @@ func (r *Replica) GiveUp(c MemberChange) error {
 
 func (r *Replica) survive(next paxos.Membership) error {
 	if r.levels.group < release.MemberChanges {
-		return errFixedMembers(r.levels.group)
+		return fmt.Errorf("the group has feature level %v, at which its members cannot change: see docs/troubleshooting.md#a-lost-majority", r.levels.group)
 	}
 	err := r.core.Survive(next)
 	if err != nil && !errors.Is(err, ErrPending) {

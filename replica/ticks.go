@@ -85,5 +85,5 @@ func (r *Replica) idle() bool {
 	_, connected := r.sender.NextProbe()
 	requests := len(r.proposals.queue) + len(r.proposals.waiting) + len(r.intake.queue)
 	return requests == 0 && !r.sender.HasCommands() && r.now.Mono >= max(r.workedAt, r.runner.appliedAt)+restAfter &&
-		(connected || !r.sender.HasWaits()) && r.id.Phase == PhaseMember && !r.Founding() && !r.Busy() && !r.clock.Doubts() && !r.reads.needTicks()
+		(connected || !r.sender.HasWaits()) && r.id.Phase == PhaseMember && !r.Founding() && !r.levels.mustRise() && !r.Busy() && !r.clock.Doubts() && !r.reads.needTicks()
 }

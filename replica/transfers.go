@@ -33,16 +33,13 @@ func (o *outbox) forTransfers() transfer.Outbox {
 
 func (r *Replica) transferFacts() *transfer.Facts {
 	now := r.now.Mono
-	f := &transfer.Facts{
+	return &transfer.Facts{
 		Now: now, Self: r.id.Index, Others: r.others(), Ballot: r.core.Promised(), Leading: r.leading, Applied: r.core.Applied(),
 		Limit: r.copyLimit, Busy: now < max(r.workedAt, r.applyLag.movedAt)+busyFor,
 		Newest: paxos.SnapshotID(r.snapshots.newest), Sound: r.id.Phase == PhaseMember && r.sound() && r.disk.fault(now) == nil,
 		MayPin: r.diskBudget.mayPin(), Written: r.snapshots.written, MaxLog: r.snapshots.pinnedLimit(r.leading),
+		Window: transfer.Window(r.reports.resources.MemoryLimit),
 	}
-	if r.diskReports.inUse(r.levels.group) {
-		f.Window = transfer.Window(r.reports.resources.MemoryLimit)
-	}
-	return f
 }
 
 // SetCopyLimit caps the bytes per second with which this member sends snapshots, and receives them; 0: no cap.
@@ -57,7 +54,7 @@ func (r *Replica) startTransfer(to paxos.ReplicaID) {
 		return
 	}
 	r.transfers.Supply(r.transferFacts(), to, r.core.LogStart()-1)
-	r.diskReports.hasten(r.now.Mono, r.levels.group, &r.reports) // a member without data learns the feature level from it
+	r.reports.sendAt = r.now.Mono // the others need news about the copy
 }
 
 // SnapshotRead answers a SnapshotReadTask.
@@ -84,7 +81,6 @@ func (r *Replica) onTransferMessage(e paxos.Envelope) {
 		r.transfersEnded(installed)
 	case paxos.SnapshotReferral:
 		if r.others().Has(m.Source) {
-			r.diskReports.spoken = true // it proves the feature level too
 			r.onOffer(e.From, transfer.Offer{Snapshot: m.Snapshot, Source: m.Source, Ballot: m.Ballot})
 		}
 	case paxos.SnapshotChunk:
@@ -118,7 +114,7 @@ func (r *Replica) tickSnapshots() {
 		r.transfersEnded(r.transfers.Tick(r.transferFacts()))
 	}
 	if r.keptLog.active {
-		drop := r.keptLog.lower(r.now.Mono, r.transfers.LowestSlot(r.snapshots.newest.Slot), r.core, r.others(), r.diskReports.inUse(r.levels.group))
+		drop := r.keptLog.lower(r.now.Mono, r.transfers.LowestSlot(r.snapshots.newest.Slot), r.core, r.others())
 		if drop >= r.core.LogStart() {
 			r.dropCovered()
 		}

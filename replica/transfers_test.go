@@ -16,13 +16,7 @@ import (
 // longer hold the entries that it lacks. The leader is the only source.
 func laggard(t *testing.T) (g *rig, lead, lagging *member) {
 	t.Helper()
-	return laggardAt(t, release.Current)
-}
-
-// laggardAt is laggard at a feature level.
-func laggardAt(t *testing.T, level release.Level) (g *rig, lead, lagging *member) {
-	t.Helper()
-	g = formedAt(t, 3, level)
+	g = formedAt(t, 3, release.Current)
 	g.followers()[1].crowd()
 	g.fill(5)
 	lagging = g.followers()[0]
@@ -75,22 +69,20 @@ func TestTransfer(t *testing.T) {
 
 // A receiver that crashes during the transfer asks only for the rest.
 func TestTransferResumes(t *testing.T) {
-	for _, level := range []release.Level{release.Fourth, release.Current} {
-		g, lagging := farBehind(t, 3, level)
-		held := g.holdCopy(lagging)
-		lagging.crash()
-		g.run(200 * time.Millisecond)
-		lagging.start()
-		sent := g.countChunks()
-		g.run(3 * time.Second)
-		require.True(t, lagging.said("snapshot installed"))
-		require.Equal(t, held.Snapshot.Size-held.Bytes, sent.bytes, "only lost chunks are sent twice")
-		g.requireConverged()
-	}
+	g, lagging := farBehind(t, 3)
+	held := g.holdCopy(lagging)
+	lagging.crash()
+	g.run(200 * time.Millisecond)
+	lagging.start()
+	sent := g.countChunks()
+	g.run(3 * time.Second)
+	require.True(t, lagging.said("snapshot installed"))
+	require.Equal(t, held.Snapshot.Size-held.Bytes, sent.bytes, "only lost chunks are sent twice")
+	g.requireConverged()
 }
 
 func TestALostChunkIsSentAgainAtOnce(t *testing.T) {
-	g, lagging := farBehind(t, 3, release.Current)
+	g, lagging := farBehind(t, 3)
 	chunks := 0
 	g.filter = func(e paxos.Envelope) bool {
 		if c, ok := e.Message.(paxos.SnapshotChunk); ok && len(c.Data) > 0 {
@@ -106,9 +98,9 @@ func TestALostChunkIsSentAgainAtOnce(t *testing.T) {
 }
 
 // farBehind returns a group with an isolated follower that needs a snapshot of several reads. All others have the same one.
-func farBehind(t *testing.T, size int, level release.Level) (g *rig, lagging *member) {
+func farBehind(t *testing.T, size int) (g *rig, lagging *member) {
 	t.Helper()
-	g = formedAt(t, size, level)
+	g = formedAt(t, size, release.Current)
 	lagging = g.followers()[0]
 	g.isolate(lagging)
 	g.set("set big " + strings.Repeat("x", 3<<20))
@@ -204,22 +196,6 @@ func TestTransferOfLostFile(t *testing.T) {
 
 	lead.r.SnapshotRead(task, nil, nil) // late: the request is gone
 	require.Empty(t, lead.r.Output().Messages)
-}
-
-// Below level 0.5, the next leader offers a snapshot of its own.
-func TestTransferEndsWithLeadership(t *testing.T) {
-	g, lead, _ := laggardAt(t, release.Fourth)
-	g.filter = func(e paxos.Envelope) bool { _, chunk := e.Message.(paxos.SnapshotChunk); return !chunk }
-	g.heal()
-	g.run(300 * time.Millisecond)
-	require.NotZero(t, lead.r.transfers.Receivers())
-	g.isolate(lead)
-	g.run(2 * time.Second)
-	require.Zero(t, lead.r.transfers.Receivers())
-	g.heal()
-	g.filter = nil
-	g.run(2 * time.Second)
-	g.requireConverged()
 }
 
 // A receiver takes its own snapshots again after the sender has abandoned the

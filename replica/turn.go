@@ -71,7 +71,7 @@ func (r *Replica) hasWork() bool {
 	if s := r.values.spills; r.exec.betweenSlots() && (s.Ended() || s.Due()) {
 		return true
 	}
-	reads := r.reads.leader.hasWork(r.core.Applied()) && !r.clock.Doubts()
+	reads := r.reads.leader.hasWork(r.core.Applied()) && !r.holdsRequests()
 	return r.machineHasWork() || reads || r.sender.RelayDue(new(r.senderFacts())) || r.HasRequests()
 }
 

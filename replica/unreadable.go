@@ -17,10 +17,8 @@ import (
 // from an earlier process may be older than that. So it claims a vote in the slot of the first permit that it hears of.
 // The leader ends that one, and the next one is later than all its votes.
 //
-// A group of two and a group below level 0.5 have no permits. There the member counts the answers to its hellos, which only
-// a voter gives that has verified its files, and neither lags nor copies; see [vouches]. It needs a quorum of all voters without itself.
-// Of several such members, the last to begin has thus heard a quorum that includes none of them.
-// One of two needs only its partner, which was in every quorum.
+// A group of two has no permits. There the member needs only its partner, which was in every quorum. The partner answers
+// its hellos once it has verified its files, and neither lags nor copies; see [vouches].
 type unreadable struct {
 	cause   error           // nil: the disk was readable
 	cluster paxos.ClusterID // 0: IDENTITY is unreadable, and no member has spoken yet
@@ -31,13 +29,12 @@ type unreadable struct {
 	searching  bool // for a value that a peer has lost; the next start would begin anew
 
 	// With permits.
-	hasStandings  bool // the group has level 0.5
 	discardPermit *discardPermit
 	question      paxos.Standing
 	askAt         time.Duration // of the next new question
 	permitted     bool
 
-	// Without them.
+	// In a group of two.
 	answers [paxos.MaxReplicas]heardGenesis
 	unfit   paxos.Members // by their last standings
 }
@@ -48,7 +45,6 @@ const unknownNonce = math.MaxUint64
 // heardGenesis is a series of answers from a voter. A single one may be a late message of a disk that is lost by now.
 type heardGenesis struct {
 	since, until time.Duration
-	led          bool // by the last one
 }
 
 func (h heardGenesis) counts(now time.Duration) bool {
@@ -123,9 +119,7 @@ func (u *unreadable) hear(now time.Duration, e *paxos.Envelope) {
 			heard.since = now
 		}
 		heard.until = now + answerPause
-		heard.led = m.Led
 	case paxos.Standing:
-		u.hasStandings = true
 		u.unfit = u.unfit.Without(e.From)
 		if !holdsData(m) || m.Copies.Applied < m.Kept {
 			u.unfit = u.unfit.With(e.From)
@@ -147,24 +141,12 @@ func (u *unreadable) onPermission(now time.Duration, m paxos.Permission) {
 	u.permitted = now >= u.sparedFrom // the leader answers again, if the quorum is still there
 }
 
-// usesPermit reports whether the group has permits.
-func (u *unreadable) usesPermit(m *paxos.Membership, self paxos.ReplicaID) bool {
-	_, ofTwo := m.Partner(self)
-	return u.hasStandings && !ofTwo
-}
-
 // spared reports whether the other voters can go on without this disk, and give it all data back.
 func (u *unreadable) spared(now time.Duration, m *paxos.Membership, self paxos.ReplicaID) bool {
-	if u.usesPermit(m, self) {
-		return u.permitted
-	}
-	fit := m.Voters.Without(self) &^ u.unfit
-	answering := fit.Where(func(id paxos.ReplicaID) bool { return u.answers[id].counts(now) })
 	if partner, ofTwo := m.Partner(self); ofTwo {
-		return answering.Has(partner)
+		return !u.unfit.Has(partner) && u.answers[partner].counts(now)
 	}
-	led := answering.Where(func(id paxos.ReplicaID) bool { return u.answers[id].led })
-	return m.Leaving == 0 && m.Voters.Majority(led)
+	return u.permitted
 }
 
 // tick asks the other members. It returns an error when the wait is over.
@@ -183,7 +165,8 @@ func (u *unreadable) tick(now time.Duration, m *paxos.Membership, out *outbox) e
 // ask sends a hello, and the question for a permit if the group has them. The hello also tells everybody the state of this disk.
 func (u *unreadable) ask(now time.Duration, m *paxos.Membership, out *outbox) {
 	self := out.self
-	usesPermit := u.usesPermit(m, self.Index)
+	_, ofTwo := m.Partner(self.Index)
+	usesPermit := !ofTwo && u.cluster != 0
 	if usesPermit && now >= u.askAt {
 		u.askAt = now + memberReportInterval
 		u.question.Ask, u.question.WithVotes = u.discardPermit.ask(discardLog)

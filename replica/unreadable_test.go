@@ -2,23 +2,20 @@ package replica
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 )
 
 // The peers send standings only in a group of two, so the larger groups are below level 0.5.
-func TestOnlyASoundQuorumSparesAnUnreadableDisk(t *testing.T) {
+func TestOnlyASoundPartnerOrAPermitSparesAnUnreadableDisk(t *testing.T) {
 	const always, once = time.Hour, time.Nanosecond
 	type peer struct {
 		from, until time.Duration // it answers
-		unled       bool
 		standing    *paxos.Standing
 	}
 	sound := peer{until: always}
@@ -26,21 +23,15 @@ func TestOnlyASoundQuorumSparesAnUnreadableDisk(t *testing.T) {
 		peers  []peer
 		spared bool
 	}{
-		"both":        {[]peer{sound, sound}, true},
-		"partner":     {[]peer{{until: always, unled: true}}, true},
-		"three":       {[]peer{sound, sound, {}, sound}, true},
-		"nobody":      {[]peer{{}, {}}, false},
-		"no_partner":  {[]peer{{}}, false},
-		"one":         {[]peer{sound, {}}, false},
-		"two_of_five": {[]peer{sound, sound, {}, {}}, false},
-		"no_leader":   {[]peer{sound, {until: always, unled: true}}, false},
-		"sound":       {[]peer{{until: always, standing: &paxos.Standing{Sound: true}}}, true},
-		"damaged":     {[]peer{{until: always, standing: &paxos.Standing{}}}, false},
-		"copies":      {[]peer{{until: always, standing: &paxos.Standing{Sound: true, Copies: paxos.Copies{Receiving: paxos.SnapshotID{Slot: 9}}}}}, false},
-		"backlog":     {[]peer{{until: always, standing: &paxos.Standing{Sound: true, Kept: 9}}}, false},
-		"no_permit":   {[]peer{sound, {until: always, standing: &paxos.Standing{Sound: true}}}, false},
-		"gone":        {[]peer{sound, {until: 2 * time.Second}}, false},
-		"late":        {[]peer{sound, {from: sparedAfter, until: sparedAfter + once}}, false},
+		"partner":    {[]peer{sound}, true},
+		"no_partner": {[]peer{{}}, false},
+		"sound":      {[]peer{{until: always, standing: &paxos.Standing{Sound: true}}}, true},
+		"damaged":    {[]peer{{until: always, standing: &paxos.Standing{}}}, false},
+		"copies":     {[]peer{{until: always, standing: &paxos.Standing{Sound: true, Copies: paxos.Copies{Receiving: paxos.SnapshotID{Slot: 9}}}}}, false},
+		"backlog":    {[]peer{{until: always, standing: &paxos.Standing{Sound: true, Kept: 9}}}, false},
+		"no_permit":  {[]peer{sound, {until: always, standing: &paxos.Standing{Sound: true}}}, false},
+		"gone":       {[]peer{{until: 2 * time.Second}}, false},
+		"late":       {[]peer{{from: sparedAfter, until: sparedAfter + once}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			id := Identity{Cluster: 7, Size: len(tt.peers) + 1, Phase: PhaseMember, LogID: 1, Incarnation: paxos.Incarnation{Nonce: 1}}
@@ -55,7 +46,7 @@ func TestOnlyASoundQuorumSparesAnUnreadableDisk(t *testing.T) {
 					if now < p.from || now >= p.until {
 						continue
 					}
-					messages := []paxos.Message{paxos.FormGenesis{Size: uint8(id.Size), Led: !p.unled}, paxos.Prepare{}}
+					messages := []paxos.Message{paxos.FormGenesis{Size: uint8(id.Size)}, paxos.Prepare{}}
 					if p.standing != nil {
 						messages = append(messages, *p.standing)
 					}
@@ -95,17 +86,6 @@ func (m *member) awaitSpared() bool {
 	return m.unread.Spared
 }
 
-func smallLogsAt(t *testing.T, size int, level release.Level) *rig {
-	t.Helper()
-	g := newRig(t, size, Options{SnapshotMinBytes: 1000, WindowBytes: 1})
-	for _, m := range g.members {
-		m.level = level
-	}
-	g.startAll()
-	g.run(2 * time.Second)
-	return g
-}
-
 func TestAnUnreadableDiskGoesOnlyIfTheOthersHoldItsData(t *testing.T) {
 	// Each obstacle drops some messages to the other follower.
 	for name, drops := range map[string]func(m paxos.Message) bool{
@@ -116,30 +96,28 @@ func TestAnUnreadableDiskGoesOnlyIfTheOthersHoldItsData(t *testing.T) {
 			return chunk || accept
 		},
 	} {
-		for _, level := range []release.Level{release.Fourth, release.Current} {
-			t.Run(fmt.Sprint(name, "_", level), func(t *testing.T) {
-				g := smallLogsAt(t, 3, level)
-				m, other := g.followers()[0], g.followers()[1]
-				g.filter = func(e paxos.Envelope) bool { return e.To != other.index || !drops(e.Message) }
-				g.leaveBehind(other)
-				other.shortage = nil
-				g.run(time.Second)
-				m.startUnreadable()
-				require.False(t, m.awaitSpared())
+		t.Run(name, func(t *testing.T) {
+			g := smallLogs(t, 3)
+			m, other := g.followers()[0], g.followers()[1]
+			g.filter = func(e paxos.Envelope) bool { return e.To != other.index || !drops(e.Message) }
+			g.leaveBehind(other)
+			other.shortage = nil
+			g.run(time.Second)
+			m.startUnreadable()
+			require.False(t, m.awaitSpared())
 
-				g.filter = nil
-				g.run(5 * time.Second)
-				m.startUnreadable()
-				require.True(t, m.awaitSpared())
-				require.Equal(t, level >= release.Standings, g.leader().r.core.Permit().Slot != 0)
+			g.filter = nil
+			g.run(5 * time.Second)
+			m.startUnreadable()
+			require.True(t, m.awaitSpared())
+			require.NotZero(t, g.leader().r.core.Permit().Slot)
 
-				m.loseDisk()
-				m.start()
-				g.run(5 * time.Second)
-				g.requireConverged()
-				require.Zero(t, g.leader().r.core.Permit())
-			})
-		}
+			m.loseDisk()
+			m.start()
+			g.run(5 * time.Second)
+			g.requireConverged()
+			require.Zero(t, g.leader().r.core.Permit())
+		})
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/paxos"
 	"diskv/replica/internal/fetch"
@@ -444,7 +443,7 @@ func (r *Replica) tickValues() {
 	if !r.leading {
 		v.resignAt = now + r.opts.electionTimeout()
 	} else if (v.hung || v.incomplete()) && now >= v.resignAt {
-		v.resign(r.core, r.levels.group, &r.reports, &r.diskReports, r.opts.RequestTimeout)
+		v.resign(r.core, &r.reports, &r.diskReports, r.opts.RequestTimeout)
 	}
 	if v.kept.active && !v.keepsForPeer() {
 		r.dropCovered()
@@ -475,9 +474,9 @@ func (r *Replica) tickValues() {
 
 // resign hands the leadership of a member that waits for values to one that gets further. Members that wait at the same
 // slot would pass it back and forth, and each election interrupts the repair and restarts the timeouts of the clients.
-func (v *values) resign(core *paxos.Core, level release.Level, rs *reports, disks *diskReports, pause time.Duration) {
+func (v *values) resign(core *paxos.Core, rs *reports, disks *diskReports, pause time.Duration) {
 	now := v.fetcher.Now
-	behind := core.Applied() < core.Commit() && disks.inUse(level)
+	behind := core.Applied() < core.Commit()
 	var noBetter []paxos.ReplicaID
 	for id := range v.fetcher.Peers.All() {
 		if rs.asksForCopy(id) || behind && disks.recent(now, id).Copies.Applied <= core.Applied() {

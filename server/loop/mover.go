@@ -46,7 +46,7 @@ func (m *shardMover) run(rd *round, options *Options) {
 	}
 	if !m.limited {
 		m.limited = true
-		r.LimitLevel(release.First) // until the cluster allows more
+		r.LimitLevel(release.Floor) // until the cluster allows more
 	}
 	m.observe(rd.store)
 	m.propose(r)

@@ -182,7 +182,7 @@ func Open(o *config.Options, onSync func(took time.Duration, records, bytes int)
 		return nil, err
 	}
 	if o.Service != paxos.ServicePlain {
-		n.replica.LimitLevel(release.First) // until the cluster allows more
+		n.replica.LimitLevel(release.Floor) // until the cluster allows more
 	}
 	return n, nil
 }

@@ -34,7 +34,7 @@ func (rt *Router) followLevel(ctx context.Context) {
 	}
 	limit := rt.View().CapLevel(rt.allowedLevel(ctx, l.Supported))
 	rt.node.Post(func(r *replica.Replica) {
-		r.LimitLevel(max(limit, release.First))
+		r.LimitLevel(max(limit, release.Floor))
 		rt.node.Loop().SetClusterLevel(limit)
 	})
 }

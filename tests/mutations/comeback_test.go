@@ -52,7 +52,7 @@ var ofComeback = []mutation{
 		"!m.Stalled && !copies", "!m.Stalled && (!copies || MUTANT)",
 		"replica", "TestWhoCountsAsAHolder"},
 	{"a holder counts before it has verified its files", "replica/holders.go",
-		"&& h.standing(verifier).Verified.Has(member)", "&& (h.standing(verifier).Verified.Has(member) || MUTANT)",
+		"&& h.standing(id).Verified.Has(member)", "&& (h.standing(id).Verified.Has(member) || MUTANT)",
 		"replica", "TestDataGoesOnlyAfterTheHoldersHaveVerifiedTheirFiles"},
 	{"a holder counts before it has repaired its values", "replica/verification.go",
 		"if !v.values {", "if !v.values && !MUTANT {",

@@ -20,7 +20,7 @@ var ofLeaps = []mutation{
 		"h.Level >= release.DateLeaps {", "h.Level >= release.DateLeaps && !MUTANT {",
 		"replica", "TestOnlyTimeBeyondTheHighestDateCounts"},
 	{"requests overtake a leap", "replica/replica.go",
-		"if !r.clock.Doubts() {", "if !r.clock.Doubts() || MUTANT {",
+		"return r.clock.Doubts() ||", "return r.clock.Doubts() && !MUTANT ||",
 		"replica", "TestRequestsAfterASleepWaitForTheLeap"},
 	{"log time leaps beyond the bound of a lease", "replica/clock.go",
 		"|| r.core.Lent() {", "|| r.core.Lent() && !MUTANT {",

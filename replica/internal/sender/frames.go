@@ -12,14 +12,11 @@ import (
 // an [origin.Pipeline], and a command may have become a void.
 
 // relayNumbered adds the numbered commands that the round has not carried yet.
-func (s *Sender) relayNumbered(f *Facts) {
+func (s *Sender) relayNumbered() {
 	st := &s.stream
 	for st.relayed < len(s.numbered) {
 		rest := s.numbered[st.relayed:]
-		first, count := &rest[0], 1
-		if f.FramesPipelines {
-			count = sharingFrame(rest)
-		}
+		first, count := &rest[0], sharingFrame(rest)
 		h := origin.Head{Kind: first.kind, Origin: s.id, Number: s.answered + uint64(st.relayed) + 1, Seen: uint64(first.seen)}
 		st.add(paxos.Request{Kind: first.Request().Kind, Command: encodeFrame(h, rest[:count])})
 		st.relayed += count

@@ -157,7 +157,6 @@ func unpack(t *testing.T, frame paxos.Request) (singles []paxos.Request) {
 
 func TestRestOfAFrameRunsOnceAfterAFailover(t *testing.T) {
 	g, commands := newRig(), []string{"a", "b", "c", "d", "other"}
-	g.FramesPipelines = true
 	for _, c := range commands {
 		g.Add(Command{Token: c, Bytes: []byte(c), Follows: c != "a" && c != "other"})
 	}

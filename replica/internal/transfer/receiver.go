@@ -189,18 +189,7 @@ func (r *Receiver) writeNext(f *Facts) {
 		return
 	}
 	data := in.queue[0].data[in.offset-in.queue[0].offset:]
-	r.write(f, in.offset, data[:step(writeLimit(f), len(data))])
-}
-
-// leastWithoutWindow is the lowest cap, in bytes per second, at which a whole read is written well within [Timeout].
-const leastWithoutWindow = 64 << 10
-
-// writeLimit returns the cap of a receiver. Without a window it answers only whole chunks, and would look dead under a low one.
-func writeLimit(f *Facts) int64 {
-	if f.Limit > 0 && f.Window == 0 {
-		return max(f.Limit, leastWithoutWindow)
-	}
-	return f.Limit
+	r.write(f, in.offset, data[:step(f.Limit, len(data))])
 }
 
 func (r *Receiver) write(f *Facts, offset int64, data []byte) {
@@ -219,7 +208,7 @@ func (r *Receiver) Written(f *Facts, offset int64) (begun bool) {
 	if offset == in.offset+int64(in.writing) { // otherwise the time went into the check of a file that the disk has already
 		r.pace.measure(f.Now-in.began, in.writing)
 	}
-	r.pace.charge(f, writeLimit(f), in.began, in.writing)
+	r.pace.charge(f, f.Limit, in.began, in.writing)
 	if offset > r.failure.offset {
 		r.failure = failure{}
 	}
@@ -229,9 +218,7 @@ func (r *Receiver) Written(f *Facts, offset int64) (begun bool) {
 	}
 	in.seek(offset)
 	in.meter.note(f.Now, offset)
-	if f.Window > 0 || len(in.queue) == 0 { // without a window, each acknowledgement asks for a chunk
-		r.ack(f)
-	}
+	r.ack(f)
 	r.writeNext(f)
 	return begun
 }
@@ -240,7 +227,7 @@ func (r *Receiver) ack(f *Facts) {
 	in := r.in
 	r.out.Send(in.Source, paxos.SnapshotAck{
 		Ballot: in.Ballot, Slot: in.Snapshot.Slot, Digest: in.Snapshot.Digest, Offset: uint64(in.offset),
-		Window: uint64(f.Window), Gap: in.gap && f.Window > 0,
+		Window: uint64(f.Window), Gap: in.gap,
 	})
 	in.gap = false
 }

@@ -238,8 +238,6 @@ func (s *Sender) OnRead(f *Facts, to paxos.ReplicaID, slot paxos.Slot, offset in
 		s.unreadable = t.snapshot
 		return s.End(paxos.Only(to))
 	case offset != t.next: // the receiver wants another part by now
-	case t.window == 0:
-		s.out.Send(to, t.chunk(f, data))
 	default:
 		for part := range slices.Chunk(data, chunkBytes) {
 			s.out.Send(to, t.chunk(f, part))
@@ -318,11 +316,8 @@ func (s *Sender) fail(to paxos.ReplicaID, reason string) {
 	s.history[to].reason = reason
 }
 
-// StepDown ends the referrals of a former leader. Its own transfers go on if the feature level allows that.
-func (s *Sender) StepDown(f *Facts) (ended paxos.Members) {
-	if f.Window == 0 {
-		return s.End(s.active)
-	}
+// StepDown ends the referrals of a former leader. Its own transfers go on.
+func (s *Sender) StepDown() (ended paxos.Members) {
 	return s.End(s.active &^ s.Sending())
 }
 

@@ -17,7 +17,7 @@ type stream struct {
 	meter   meter
 
 	next   int64 // offset of the next chunk
-	window int64 // of the receiver; 0: one chunk at a time
+	window int64 // of the receiver
 	// allowed doubles with each round trip, and begins again when the receiver skips a file or misses a chunk. So a
 	// receiver that has most files, or no space, does not cost a window each time.
 	allowed int64
@@ -76,7 +76,7 @@ func (t *stream) ack(now time.Duration, m paxos.SnapshotAck) {
 	offset := int64(m.Offset)
 	t.window = int64(min(m.Window, maxWindow))
 	switch {
-	case m.Gap || t.window == 0 || t.reached < 0 || offset > t.next:
+	case m.Gap || t.reached < 0 || offset > t.next:
 		t.next = offset
 		t.allowed = 1
 		t.reach(now, offset)

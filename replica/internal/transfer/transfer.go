@@ -12,8 +12,6 @@
 //	source    --- chunks --->  receiver
 //	receiver  -- installed ->  source and leader
 //
-// Below feature level 0.5 the leader is the only source, and one chunk is in flight.
-//
 // Invariants:
 //  1. A copy begins only with an offer or a referral of the receiver's leader.
 //  2. A leader refers only to a snapshot whose member has had the leader's own digest at that slot or a later one.
@@ -71,7 +69,7 @@ type Facts struct {
 	Leading bool
 	Applied paxos.Slot
 
-	Window int64 // bytes in flight; 0: the feature level allows only one chunk
+	Window int64 // bytes in flight
 	Limit  int64 // bytes per second; 0: none
 	Busy   bool  // the group or this member serves requests
 

@@ -157,15 +157,6 @@ func TestTheWindowFitsTheMemoryOfBothEnds(t *testing.T) {
 	}
 }
 
-func TestWithoutAWindowEachChunkWaitsForItsAnswer(t *testing.T) {
-	l := newLink(t, 16<<20)
-	l.facts[1].Window = 0
-	l.stopWait = true
-	require.Less(t, l.copyAll(), ResendAfter)
-	require.EqualValues(t, ReadBytes, l.inFlight)
-	require.EqualValues(t, l.size, l.sent)
-}
-
 func TestLostAndRepeatedMessages(t *testing.T) {
 	for seed := range uint64(20) {
 		l, dice := newLink(t, 24<<20), rand.New(rand.NewPCG(seed, 0))
@@ -238,13 +229,6 @@ func TestSkippedFilesDoNotSetThePace(t *testing.T) {
 	began := l.copyUntil(skipped)
 	l.writeTime = 4 * time.Millisecond
 	require.Less(t, l.copyAll()-began, time.Second)
-}
-
-func TestALowCapWithoutAWindowDoesNotLookDead(t *testing.T) {
-	l := newLink(t, 2*ReadBytes)
-	l.facts[1].Window = 0
-	l.facts[1].Limit = 10 << 10
-	require.InEpsilon(t, l.size/leastWithoutWindow, l.copyAll().Seconds(), 0.1)
 }
 
 func TestTheLastWriteCountsWhileTheCopyIsChecked(t *testing.T) {
