@@ -128,9 +128,6 @@ const (
 	opensCountBytes      = 1 + 4 // mark, ReplyBound
 )
 
-// MaxFirstArgs is the largest number of arguments at feature level 0.1.
-const MaxFirstArgs = command.MaxArgs
-
 // maxRetainedArgs bounds the memory for arguments that the next command reuses. It covers a batch of an import.
 const maxRetainedArgs = 8192
 

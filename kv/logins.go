@@ -99,10 +99,6 @@ func (s *Store) AdoptLogins(later Logins) error {
 	return nil
 }
 
-func limitsDatabases(u *acl.User) bool {
-	return slices.ContainsFunc(strings.Fields(u.Line())[2:], func(rule string) bool { return acl.IsDatabaseRule(strings.Trim(rule, "()")) })
-}
-
 // usersLackingIn returns the changes of users that an earlier ledger lacks.
 func (l Logins) usersLackingIn(earlier *setup.Ledger, level release.Level) (changes []setup.Change) {
 	encoded, _, _ := l.ledger.After(0, math.MaxInt)

@@ -20,9 +20,6 @@ const (
 	// Scripts may fill the reserve where Redis ignores the limit.
 	scriptReserve    = 8
 	minScriptReserve = 4 << 20 // bytes
-	// replySlack is the number of bytes by which a reply may exceed the largest value at
-	// feature level 0.1. Later the working memory bounds it.
-	replySlack = 64 << 10
 )
 
 // scripting holds the means of this process to run scripts. It is no part of the state.

@@ -42,9 +42,7 @@ func MayHavePasswords(batch []byte, level release.Level) bool {
 // HidePasswords returns a batch of these commands without the passwords of the source, for an archive.
 func HidePasswords(batch []byte, commands [][]byte) []byte {
 	for _, logged := range commands {
-		if _, body, ok := origin.Cut(logged); ok {
-			logged = body
-		}
+		_, logged, _ = origin.Cut(logged)
 		_, logged = clienttag.Cut(logged) // the commands of a pipeline share their head and their tag
 		hidden := bytes.Clone(logged)
 		c, _ := DecodeCommand(hidden) // another kind of command has no arguments

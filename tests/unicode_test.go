@@ -15,7 +15,7 @@ import (
 
 // tableUsers are the files below the state machines that may use the Unicode tables of Go, each with its reason.
 var tableUsers = map[string]string{
-	"internal/quoted/former.go":           "names the version of its table",
+	"internal/quoted/replay.go":           "names the version of its table",
 	"internal/redis/acl/load.go":          "reads the file of a member",
 	"internal/state/cold/fetch.go":        "describes the damage of one member",
 	"internal/state/groupopt/groupopt.go": "shows values in INFO and in tools",

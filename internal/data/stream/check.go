@@ -34,14 +34,6 @@ func malformed(row int) error {
 	return fmt.Errorf("row %d is malformed, misplaced or contradicts another one", row)
 }
 
-// CheckWithoutProducers returns the error that release 0.2 has for checked rows with producers.
-func CheckWithoutProducers(rows *seq.Seq) error {
-	if i, found := WindowAt(rows); found {
-		return malformed(i)
-	}
-	return nil
-}
-
 // CheckEnd returns an error if checked rows are only the beginning of a stream.
 func CheckEnd(rows *seq.Seq) error {
 	if !has(rows, HeadKey) {

@@ -53,65 +53,16 @@ func First() Rules {
 	}
 }
 
-// Second returns the rules of feature level 0.2. Their prices measure time alone.
-func Second() Rules {
+// Fifth returns the rules from feature level 0.5 on. Their prices measure time alone.
+func Fifth() Rules {
 	return Rules{
-		node: 12, step: 8, tick: 4, growth: 6, digit: 3, maxCold: 7, flatShift: 1, compareShift: 8,
-		call: 2, raise: 64, token: 448, table: 120, digest: 8, numeral: 8, coldShift: 13,
-		matcher: matcherBytes, argument: valueBytes,
+		node: 8, block: 6, step: 7, tick: 3, growth: 6, digit: 2, maxCold: 15, raise: 8, join: 3, token: 192, table: 56,
+		cached: 256 << 10, shortNumeral: 15, numeral: 2, digest: 18, subnormal: 48, errorReply: 48,
+		target: 2, matcher: 48, argument: 8, concatRebate: 1,
+		coldShift: 12, runShift: 1, flatShift: 1, compareShift: 9, uncachedCompare: 6,
 		maxSource: math.MaxInt, maxNumeral: 1 << 20, maxNative: 32 << 20, maxStack: 1 << 19,
 		collects: true,
 	}
-}
-
-// Third returns the rules of feature level 0.3. Simple steps and new tables are cheaper than under [Second], and
-// large tables dearer.
-func Third() Rules {
-	r := Second()
-	r.node = 8
-	r.digit = 2
-	r.call = 0
-	r.numeral = 2
-	r.runShift = 1
-	r.raise = 8
-	r.join = 3
-	r.token = 320
-	r.cached = 128 << 10
-	r.step = 7
-	r.tick = 3
-	r.shortNumeral = 15
-	r.compareShift = 9
-	r.coldShift = 12
-	r.maxCold = 15
-	r.table = 56
-	return r
-}
-
-// Fourth returns the rules of feature level 0.4. They raise the prices that [Third] has set far below the time: of
-// nearly empty blocks, of subnormal numbers, of long comparisons, of errors in a reply, and
-// of SHA-1 on a CPU without instructions for it.
-func Fourth() Rules {
-	r := Third()
-	r.block = 8
-	r.subnormal = 48
-	r.uncachedCompare = 6
-	r.digest = 18
-	r.errorReply = 48
-	return r
-}
-
-// Fifth returns the rules of feature level 0.5. They raise the price of assignments to several variables, which took
-// twice the time for which they paid. They lower the prices of the work that took half of that time or less.
-func Fifth() Rules {
-	r := Fourth()
-	r.target = 2
-	r.block = 6
-	r.token = 192
-	r.matcher = 48
-	r.argument = 8
-	r.cached = 256 << 10
-	r.concatRebate = 1
-	return r
 }
 
 // Weighing returns the rules of [First] with the limit on sources of r. Under them the work to

@@ -24,12 +24,6 @@ type Budget interface {
 	Grow(dst []byte, n int) []byte
 }
 
-// Decode returns the whole value of a payload, which it may alias. It serves feature level 0.1,
-// which reads Redis 5.0 to 7.4, without dates of fields and without the active time of consumers.
-func Decode(payload []byte, budget Budget) (Value, error) {
-	return (&decoding{budget: budget, elementWork: workElement, level: release.Initial}).decode(payload)
-}
-
 // unseal checks the footer of a payload, and returns a reader of the bytes before it.
 func (d *decoding) unseal(payload []byte) reader {
 	end := len(payload) - footerSize
@@ -96,8 +90,7 @@ func (d *decoding) fromValkey() bool { return d.version >= VersionValkey9 }
 // may precede it. A type that nobody knows fails the decoding, because its end is unknown.
 func (r *reader) encoding(first uint64) Kind {
 	if r.level < release.LaterEncodings {
-		r.require(first <= streamRedis72 && !slices.Contains([]uint64{zsetText, moduleOpaque, uint64(KindModule), 8, hashZipmap, listZiplist}, first))
-		return Kind(first)
+		return r.encodingAtFirst(first)
 	}
 	if first == opNoEvict && !r.fromValkey() && r.level >= release.Redis812Payloads {
 		r.lose(lostProtection)

@@ -115,19 +115,3 @@ func (r *reader) skipPathHash() {
 		}
 	}
 }
-
-// skipProducers reads the end of a stream: two settings, the producers with their recent
-// messages, and two counters.
-func (r *reader) skipProducers() {
-	r.number()
-	r.number()
-	for range r.repeat(r.number(), workRecord) {
-		r.skipString()
-		for range r.repeat(r.number(), workElement) {
-			r.skipString()
-			r.id()
-		}
-	}
-	r.number()
-	r.number()
-}

@@ -22,16 +22,7 @@ type Rules = lua.Rules
 // First returns the rules of feature level 0.1.
 func First() Rules { return lua.First() }
 
-// Second returns the rules of feature level 0.2.
-func Second() Rules { return lua.Second() }
-
-// Third returns the rules of feature level 0.3.
-func Third() Rules { return lua.Third() }
-
-// Fourth returns the rules of feature level 0.4.
-func Fourth() Rules { return lua.Fourth() }
-
-// Fifth returns the rules of feature level 0.5.
+// Fifth returns the rules from feature level 0.5 on.
 func Fifth() Rules { return lua.Fifth() }
 
 // scale is a budget that adds up the work of loading a program.

@@ -25,12 +25,6 @@ var objectSubcommands = command.Group("generic", []command.Entry{
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.2.3", Complexity: "O(1)", Summary: "Get the number of references to the value of the key"},
 })
 
-// Redis 7.0 keeps each number below sharedNumbers once for all keys.
-const (
-	sharedNumbers   = 10_000
-	sharedReference = 1<<31 - 1 // reference count of a shared number
-)
-
 // describeObject calls say with the item of a key, or replies with null if the key is
 // absent.
 func describeObject(c *command.Call, say func(it keyspace.Item)) {
@@ -77,11 +71,11 @@ func objectUse(c *command.Call) {
 // objectRefCount implements OBJECT REFCOUNT key.
 func objectRefCount(c *command.Call) {
 	describeObject(c, func(it keyspace.Item) {
-		count := int64(1)
-		if n, number := resp.ParseInt(it.Flat()); !c.Has(release.ValkeyEncodings) && it.Kind() == keyspace.TypeString && number && n >= 0 && n < sharedNumbers {
-			count = sharedReference
+		if !c.Has(release.ValkeyEncodings) {
+			c.Out = resp.AppendInt(c.Out, sharedReferences(it))
+			return
 		}
-		c.Out = resp.AppendInt(c.Out, count)
+		c.Out = resp.AppendInt(c.Out, 1)
 	})
 }
 

@@ -39,20 +39,18 @@ type Room struct {
 
 // RoomFor returns the room of a kind under a memory limit; 0 means no limit. full means that the state has reached it.
 func RoomFor(level release.Level, kind Kind, limit int64, full bool) Room {
+	if level < release.LightScripts {
+		return roomByWeight(level, kind, limit, full)
+	}
 	room := Room{weight: maxWeight(level, kind), memory: math.MaxInt64}
 	switch {
-	case kind == Loaded && level >= release.LightScripts && limit != 0:
+	case kind == Loaded && limit != 0:
 		room.memory = max(limit/scriptShare, freeMemory)
 		room.takesAny = true
-	case kind != Evaluated || limit == 0 && !full:
-	case level >= release.LightScripts && full:
+	case kind == Evaluated && full:
 		room.memory = freeMemory
-	case level >= release.LightScripts:
+	case kind == Evaluated && limit != 0:
 		room.memory = freeMemory + limit/scriptShare
-	case full:
-		room.weight = -1
-	default:
-		room.weight = min(room.weight, limit/scriptShare)
 	}
 	return room
 }

@@ -17,17 +17,10 @@ const (
 
 // Rules returns the prices and limits of Lua at a feature level.
 func Rules(level release.Level) script.Rules {
-	switch {
-	case level >= release.BalancedScriptPrices:
-		return script.Fifth()
-	case level >= release.TruerScriptPrices:
-		return script.Fourth()
-	case level >= release.CheapLoops:
-		return script.Third()
-	case level >= release.ValkeyScripting:
-		return script.Second()
+	if level < release.BalancedScriptPrices {
+		return formerRules(level)
 	}
-	return script.First()
+	return script.Fifth()
 }
 
 // maxWeight limits the total weight of a kind of program. It bounds their memory, and the time to

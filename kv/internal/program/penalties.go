@@ -23,10 +23,7 @@ const (
 	keptStrikes   = 256               // of all scripts; the oldest ones make room
 	maxScriptName = 64                // bytes of a name in a report or an image
 
-	// ErrPenalty and ErrOwnPenalty are the replies of a penalized script that needs more, before and from
-	// [release.OwnPenalties] on.
-	ErrPenalty = "ERR not executed: scripts have exceeded command-time-limit within the last minute, so this one may take only 2 ms; " +
-		"try again later, or raise the limit with CONFIG SET"
+	// ErrOwnPenalty is the reply of a penalized script that needs more.
 	ErrOwnPenalty = "ERR not executed: this script has exceeded command-time-limit within the last minute, so it may take only 2 ms; " +
 		"try again later, or raise the limit with CONFIG SET"
 )

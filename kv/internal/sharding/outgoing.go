@@ -148,22 +148,16 @@ func (s *State) release(config uint64, to shard.GroupID) (refusal string) {
 	return ""
 }
 
-// Chunk returns the part of the stream after a cursor. The cursor is empty or
-// the Next of an earlier chunk of the stream, and it must be in this batch
-// ([CursorBatch]). The chunk has at most limit bytes and at most [MaxChunk],
-// unless a single entry has more.
+// ChunkAt returns the part of the stream after a cursor, for a group with a feature level.
+// The cursor is empty or the Next of an earlier chunk of the stream, and it must be in this batch
+// ([CursorBatch]). The chunk has at most limit bytes and at most [MaxChunk], unless a single entry has more.
+// A long string takes several chunks, and a chunk ends early if it has many entries of collections.
 //
 // The stream of a batch begins with the sessions, by id. The shards follow,
 // small ones first. Each shard has its keys in ascending order and then a mark
 // that it is complete. After that comes the next batch.
 //
 // The error means that the cursor is not in this batch, or it is [ErrUnreadable].
-func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
-	return o.ChunkAt(release.Initial, cursor, limit)
-}
-
-// ChunkAt is [Outgoing.Chunk] for a group with a feature level. From 0.2 on, a long string
-// takes several chunks. From 0.6 on, a chunk ends early if it has many entries of collections.
 func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byte, error) {
 	at, err := readCursor(cursor)
 	if len(cursor) == 0 && BatchIndex(o.batch) == 0 {

@@ -55,10 +55,6 @@ func (b *Budget) Reset(work int) {
 	b.given, b.Left = work, work
 }
 
-// For returns the budget of feature level 0.1 for values of up to maxValue bytes.
-// It is always enough to replace one value and to return the old one.
-func For(maxValue int) Budget { return Of(max(MinBudget, (1+Reply)*maxValue+1<<20)) }
-
 // Spend takes work from the budget. It returns false if the budget is overdrawn. The
 // command then stops, and the store undoes its changes.
 func (b *Budget) Spend(work int) bool {

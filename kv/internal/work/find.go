@@ -7,6 +7,9 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// foundAgain is the work to find a recent key.
+const foundAgain = 160
+
 // lookups remembers the keys that a command has found, because the processor's cache has their paths.
 type lookups struct {
 	last   []byte     // at feature level 0.1
@@ -19,21 +22,16 @@ type lookups struct {
 func (b *Budget) FindAmong(keys *int) { b.lookups.keys = keys }
 
 // Find returns the work to find, to put or to remove a key. Among many keys, most of it is waiting
-// for memory, so a recent key is cheaper. At feature level 0.1 only the last argument counts as recent.
+// for memory, so a recent key is cheaper.
 func (b *Budget) Find(key []byte) int {
 	l := &b.lookups
 	if l.keys == nil {
-		again := len(key) > 0 && len(l.last) == len(key) && &l.last[0] == &key[0]
-		l.last = key
-		if again {
-			return Again + len(key)
-		}
-		return Key + len(key)
+		return l.findAtFirst(key)
 	}
 	sum := crc32.Checksum(key, castagnoli)
 	place := &l.recent[sum%uint32(len(l.recent))]
 	if *place == sum {
-		return secondPrices.Again + len(key)
+		return foundAgain + len(key)
 	}
 	*place = sum
 	return FewKeys + MoreKeys*bits.Len(uint(*l.keys>>13)) + len(key)

@@ -4,7 +4,6 @@ import (
 	"math/bits"
 
 	"diskv/internal/release"
-	"diskv/kv/internal/paged"
 )
 
 // Prices has the prices that differ between feature levels. The constants of this file hold at
@@ -24,30 +23,14 @@ type Prices struct {
 	cachedBytes int // the first bytes of a copy, which cost a quarter of a unit
 }
 
-var (
-	firstPrices = Prices{
-		Command: Command, Arg: Arg, Again: Again, Seek: Seek, Edit: Edit, Step: Step,
-		Pages: 2 * paged.PageBytes, Scanned: 3, Registers: 24 << 10, Zeros: 4 << 10,
-		Vacate: 768 << 10, Draw: 1 << 20,
-		replyHalves: 2 * Reply,
-	}
-	// These prices aim at between half and twice the nominal time of a budget.
-	// BenchmarkBudgetPrices and BenchmarkBulk show the ratio for each kind of work.
-	secondPrices = Prices{
-		Command: 192, Arg: 24, Again: 160, Seek: 512, Edit: 1 << 10, Step: 16,
-		Pages: 2 * paged.PageBytes, Scanned: 3, Registers: 24 << 10, Zeros: 4 << 10,
-		Vacate: 768 << 10, Draw: 1 << 20,
-		replyHalves: 1,
-	}
-	// These also aim at less than five times the time of Valkey. TestPricesOfLoops in tests/compat
-	// shows both ratios.
-	thirdPrices = Prices{
-		Command: 192, Arg: 24, Again: 160, Seek: 256, Edit: 640, Step: 14,
-		Pages: 1792, Scanned: 12, Registers: 5 << 10, Zeros: 1 << 10,
-		Vacate: 16 << 10, Draw: 768,
-		replyHalves: 1, cachedBytes: 1 << 20,
-	}
-)
+// thirdPrices aim at between half and twice the nominal time of a budget, and at less than five times the time of Valkey.
+// BenchmarkBudgetPrices, BenchmarkBulk and TestPricesOfLoops in tests/compat show these ratios.
+var thirdPrices = Prices{
+	Command: 192, Arg: 24, Again: 160, Seek: 256, Edit: 640, Step: 14,
+	Pages: 1792, Scanned: 12, Registers: 5 << 10, Zeros: 1 << 10,
+	Vacate: 16 << 10, Draw: 768,
+	replyHalves: 1, cachedBytes: 1 << 20,
+}
 
 // At returns the prices of a feature level.
 func At(l release.Level) *Prices {

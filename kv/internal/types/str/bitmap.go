@@ -130,39 +130,21 @@ func parseBitSpan(c *command.Call, i int) (s bitSpan, ok bool) {
 	return s, ok
 }
 
-// parseFirstCountSpan is parseBitSpan for BITCOUNT at feature level 0.1, which needs an end.
-func parseFirstCountSpan(c *command.Call) (s bitSpan, ok bool) {
-	if len(c.Args) == 3 || len(c.Args) > 5 {
-		c.Fail(command.ErrSyntax)
-		return s, false
-	}
-	s.start, ok = integerOr(c, 2, 0)
-	if ok {
-		s.end, ok = integerOr(c, 3, -1)
-	}
-	if ok && !s.reversed() {
-		s.unit, ok = bitUnit(c, 4)
-	}
-	return s, ok
-}
-
 func (s bitSpan) reversed() bool { return s.start < 0 && s.start > s.end }
 
 // openBits returns the string and the range of a command. If it returns false, the command has
-// replied: with an error, or with ifAbsent. At feature level 0.1 an absent key hides a wrong range.
+// replied: with an error, or with ifAbsent.
 func openBits(c *command.Call, ifAbsent int, parse func() (bitSpan, bool)) (it keyspace.Item, s bitSpan, ok bool) {
-	early := c.Has(release.OpenBitRanges)
-	if early {
-		s, ok = parse()
-		if !ok {
-			return it, s, false
-		}
+	if !c.Has(release.OpenBitRanges) {
+		return openBitsAtFirst(c, ifAbsent, parse)
+	}
+	s, ok = parse()
+	if !ok {
+		return it, s, false
 	}
 	it, ok = c.GetString(c.Args[1])
 	if !ok {
 		c.Number(ifAbsent)
-	} else if !early {
-		s, ok = parse()
 	}
 	return it, s, ok
 }

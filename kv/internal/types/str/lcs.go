@@ -10,10 +10,6 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// firstMaxTable bounds the table of an LCS at feature level 0.1, whatever the limit on values.
-// As in Redis, the bounds count four bytes for each cell.
-const firstMaxTable = 64 << 20
-
 // cellBytes is the size of a cell. The table is too small for two values of 65,536 bytes.
 const cellBytes = 2
 

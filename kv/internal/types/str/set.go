@@ -303,16 +303,14 @@ func msetEX(c *command.Call) {
 // so many pairs follow.
 func numKeysRefusal(c *command.Call, complete bool) string {
 	switch n, _ := resp.ParseInt(c.Args[1]); {
-	case c.Has(release.ValkeyErrors) && (n <= 0 || n > math.MaxInt32):
+	case !c.Has(release.ValkeyErrors):
+		return firstNumKeysRefusal(n, complete)
+	case n <= 0 || n > math.MaxInt32:
 		return "ERR invalid numkeys value or out of range"
-	case n <= 0:
-		return "ERR invalid numkeys value"
 	case complete:
 		return ""
-	case c.Has(release.ValkeyErrors):
-		return command.ErrSyntax
 	}
-	return "ERR wrong number of key-value pairs"
+	return command.ErrSyntax
 }
 
 // pairs reports whether the arguments are keys and values. If not, it fails the

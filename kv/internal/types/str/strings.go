@@ -1,13 +1,10 @@
 package str
 
 import (
-	"bytes"
-
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/work"
 )
 
 const comparisonSyntax = "IFEQ:comparison-value|IFNE:comparison-value|IFDEQ:digest|IFDNE:digest"
@@ -155,17 +152,12 @@ func appendValue(c *command.Call) {
 
 // appendWork returns the work to append more bytes to a flat value, which then has n
 // bytes. The spare capacity of the value differs between members, so the value counts
-// as copied. Before the level of private copies, only the first of several APPENDs in a row to one
-// key counts in this way: the copy has spare capacity in proportion to its length.
+// as copied.
 func appendWork(c *command.Call, key []byte, n, more int) int {
-	const copies = 8 // of a byte, while a value grows by a quarter at a time
-	if c.Has(release.CheapLoops) {
-		return c.Prices().Again + len(key) + c.Prices().Bytes(n)
+	if !c.Has(release.CheapLoops) {
+		return formerAppendWork(c, key, n, more)
 	}
-	if c.Budget.Appended != nil && bytes.Equal(c.Budget.Appended, key) {
-		return work.Again + copies*more
-	}
-	return work.Again + len(key) + n
+	return c.Prices().Again + len(key) + c.Prices().Bytes(n)
 }
 
 // getRange implements GETRANGE key start end, and SUBSTR, its older name. It

@@ -78,9 +78,6 @@ func (Type) Elements(*seq.Seq) iter.Seq[[][]byte] {
 	return func(func([][]byte) bool) {}
 }
 
-// embeddedString is the most bytes that Redis 7.0 keeps beside their header.
-const embeddedString = 44
-
 // Encoding implements [value.Type].
 func (Type) Encoding(it keyspace.Item, by value.EncodingRules) string {
 	longest := embeddedString

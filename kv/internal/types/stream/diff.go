@@ -39,11 +39,10 @@ func (Type) Diff(to *effect.Change) bool {
 	switch {
 	case !rdb.HasDisputedSize(new(c.Next.Entries()), c.Going):
 		c.Restore(dialect)
-	case c.Has(release.ShortBackSizes):
-		c.restoreAndAdd(dialect)
+	case !c.Has(release.ShortBackSizes):
+		c.restoreDisputed(dialect)
 	default:
-		c.Use(rdb.LongBackSizes, c.Describe)
-		c.Restore(dialect)
+		c.restoreAndAdd(dialect)
 	}
 	return true
 }

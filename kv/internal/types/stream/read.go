@@ -70,10 +70,8 @@ func readOf(r *command.StreamRead, c *command.Call, i int) (s keyRead, refusal s
 		s.group = s.findGroup(r.Group)
 		switch {
 		case s.group != nil:
-		case waiting && s.Existed:
-			return s, "NOGROUP the consumer group this client was blocked on no longer exists"
 		case waiting:
-			return s, "UNBLOCKED the stream key no longer exists"
+			return s, firstWaitRefusal(s.Existed)
 		default:
 			return s, noKeyOrGroup(r.Keys[i], r.Group) + " in XREADGROUP with GROUP option"
 		}

@@ -3,6 +3,7 @@ package sharding
 import (
 	"container/heap"
 
+	"diskv/internal/release"
 	"diskv/shard"
 )
 
@@ -50,4 +51,9 @@ func (h *smallestFirst) Pop() any {
 	c := (*h)[last]
 	*h = (*h)[:last]
 	return c
+}
+
+// Chunk is [Outgoing.ChunkAt] in the form of feature level 0.1, which old logs have.
+func (o *Outgoing) Chunk(cursor []byte, limit int) ([]byte, error) {
+	return o.ChunkAt(release.Initial, cursor, limit)
 }

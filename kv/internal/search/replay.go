@@ -3,6 +3,7 @@ package search
 import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/search/schema"
+	"diskv/kv/internal/work"
 )
 
 // At level 0.3 no cursor stays open: the first reply has all rows and the cursor 0.
@@ -29,3 +30,23 @@ func useThirdCursor(c *command.Call) {
 		c.Fail("ERR FT.CURSOR takes READ or DEL")
 	}
 }
+
+// followUnbounded updates the indexes as feature level 0.3 does: a command pays also for its deletions, and expiry and
+// eviction have no limits.
+func (s *Set) followUnbounded(c keyChange, b *work.Budget) {
+	if !b.InCommand() || s.evicting {
+		b = pausingWith(b, unlimitedWork)
+		defer func() { s.unpaid += b.Spent() }()
+	}
+	before := b.Spent()
+	for i, e := range s.list {
+		if e.db == c.db && b.Spend(e.matchWork()) && c.concerns(e) {
+			s.update(i, c, b)
+		}
+	}
+	b.Wrote(before - b.Spent())
+}
+
+// Evicting says whether the present command evicts. Its budget does not pay for the indexes then, or a large document would
+// undo each eviction that names it.
+func (s *Set) Evicting(yes bool) { s.evicting = yes }

@@ -1,8 +1,11 @@
 package generic
 
 import (
+	"math"
+
 	"diskv/internal/data/stream"
 	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -10,7 +13,7 @@ import (
 )
 
 // dumpWhole is DUMP in a log below [release.Batches], whose prices and bytes a replay must repeat. That level
-// has exactly the types of this file.
+// has exactly the types of [export].
 func dumpWhole(c *command.Call, it keyspace.Item) {
 	if !c.Spend(2*work.Step*it.Count() + 2*it.ValueLen() + rdb.ChecksumWork(it.ValueLen())) {
 		return
@@ -58,4 +61,13 @@ func export(c *command.Call, it keyspace.Item) (v rdb.Value) {
 		panic("generic: feature level 0.1 has no type " + it.Kind().String())
 	}
 	return v
+}
+
+// sharedReferences is OBJECT REFCOUNT in Redis 7.0, which keeps each small number once for all keys.
+func sharedReferences(it keyspace.Item) int64 {
+	const sharedNumbers = 10_000
+	if n, number := resp.ParseInt(it.Flat()); it.Kind() == keyspace.TypeString && number && n >= 0 && n < sharedNumbers {
+		return math.MaxInt32
+	}
+	return 1
 }

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
+	"diskv/internal/redis/acl"
+	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -105,3 +108,53 @@ func (s *Store) evictAtLimit() {
 	s.commit()
 	s.reaping = false
 }
+
+// narrowSyntax is the syntax of a setting below a feature level.
+type narrowSyntax struct {
+	below release.Level
+	parse func(text []byte) (value int64, refusal string)
+}
+
+// earlierSyntax has the settings that once took fewer values, each with its oldest syntax first.
+var earlierSyntax = map[string][]narrowSyntax{
+	"maxmemory-policy":       {{release.Redis8Values, ChoiceSyntax(policyNames[:command.NoEviction+1]...).Parse}},
+	"notify-keyspace-events": {{release.Redis8Values, eventParser(command.EventLetters[:command.Redis7Letters], "Ag$lshzxeKEtmdn")}},
+	"rdb-dialect": {
+		{release.ReplicaDialects, ChoiceSyntax(rdb.DialectNames[:rdb.Redis62]...).Parse},
+		{release.ShortBackSizes, ChoiceSyntax(rdb.DialectNames[:rdb.Redis88]...).Parse},
+	},
+}
+
+// parseAt is Parse at a feature level.
+func (g *GroupSetting) parseAt(l release.Level, text []byte) (value int64, refusal string) {
+	for _, earlier := range earlierSyntax[g.Name] {
+		if l < earlier.below {
+			return earlier.parse(text)
+		}
+	}
+	return g.Parse(text)
+}
+
+// LevelOf returns the feature level that a valid text of the setting needs.
+func (g *GroupSetting) LevelOf(text []byte) release.Level {
+	needed := g.level
+	for _, earlier := range earlierSyntax[g.Name] {
+		if _, refusal := earlier.parse(text); refusal != "" {
+			needed = max(needed, earlier.below)
+		}
+	}
+	return needed
+}
+
+func limitsDatabases(u *acl.User) bool {
+	return slices.ContainsFunc(strings.Fields(u.Line())[2:], func(rule string) bool { return acl.IsDatabaseRule(strings.Trim(rule, "()")) })
+}
+
+// MaxFirstArgs is the largest number of arguments at feature level 0.1.
+const MaxFirstArgs = command.MaxArgs
+
+// MaxTransaction is the largest number of commands in a transaction at feature level 0.1.
+const MaxTransaction = 1 << 14
+
+// replySlack is the number of bytes by which the reply of a script may exceed the largest value at feature level 0.1.
+const replySlack = 64 << 10
