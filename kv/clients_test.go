@@ -29,7 +29,6 @@ func TestClientChangesNoReplyPriceOrDigest(t *testing.T) {
 
 func TestClientNeedsItsLevel(t *testing.T) {
 	m := machineAt(t, release.LoggedClients-1)
-	require.False(t, m.store.LogsClients())
 	m.client = clienttag.New("h:1", "")
 	require.Contains(t, m.do("SET k v"), "-ERR malformed command in the log", "as in release 0.4")
 	m.store.RaiseLevel(release.LoggedClients)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
@@ -99,9 +98,6 @@ func (s *Store) mayBeTried(cmd *Command, a *admission) bool {
 
 // try runs the decoded write as a trial. It appends no reply if the write needs the log, or must be retried.
 func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bool) {
-	if !s.has(release.ScriptTrials) {
-		return dst, false
-	}
 	var result dryRun
 	if s.trial.refusals.allowed {
 		result = s.tryForRefusal(dst, now, a)

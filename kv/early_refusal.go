@@ -1,7 +1,5 @@
 package kv
 
-import "diskv/internal/release"
-
 // Producers keep trying when a queue has filled the memory. If only the log could refuse them, each attempt would take its whole size
 // in the log and in the archive. So a trial (dry_run.go) may give that refusal too, if the next slot would:
 //
@@ -30,7 +28,7 @@ func (s *Store) AllowRefusals(allowed bool, nextLimit int64) {
 
 // RefusesGrowth reports whether the memory is full, and no eviction will change that.
 func (s *Store) RefusesGrowth() bool {
-	return s.has(release.ScriptTrials) && s.fullForClients(0) && !s.CanEvict()
+	return s.fullForClients(0) && !s.CanEvict()
 }
 
 // staysFull reports whether the next batch would find the memory as full as it is now, unless a key expires until then.
@@ -54,9 +52,7 @@ func (s *Store) tryForRefusal(dst []byte, now int64, a *admission) dryRun {
 		return dryRun{reply: dst, retry: true}
 	}
 	reserve := s.drain
-	if s.has(release.DrainingWorkers) {
-		s.drain.follow(s.Memory(), s.overfull())
-	}
+	s.drain.follow(s.Memory(), s.overfull())
 	r.on = true
 	result := s.runDry(dst, now, a, forReply)
 	*r = earlyRefusals{allowed: r.allowed, nextLimit: r.nextLimit}

@@ -71,7 +71,7 @@ func eval(c *command.Call) {
 	onlyReads := !c.Spec.IsWrite() || storeOf(c).trial.running && storeOf(c).trial.atReplica
 	if !known && !onlyReads && mayKeepSource(c) {
 		keep(c, s, program.Evaluated)
-	} else if !known && !c.Logged && onlyReads && c.Has(release.CachedReadScripts) {
+	} else if !known && !c.Logged && onlyReads {
 		storeOf(c).scripting.read.Add(storeOf(c).programs, s)
 	}
 	runScript(c, s)

@@ -3,8 +3,6 @@ package kv
 import (
 	"slices"
 	"strings"
-
-	"diskv/internal/release"
 )
 
 // A producer that retries the pipeline LREM, RPUSH on MISCONF sends removals that remove nothing. If the log took them, they would use
@@ -84,7 +82,7 @@ func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
 
 // isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway take no space.
 func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
-	if !s.has(release.StampedLowDisk) || !a.write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
+	if !a.write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
 		return false
 	}
 	return !s.shortages(cmd, a).lowDisk || s.mayFindPresent(a)

@@ -32,8 +32,7 @@ func TestRepliesMatchNewerRecordings(t *testing.T) {
 	}
 }
 
-// A server refuses these commands at level 0.1 with the remedy. In a script, members of both
-// releases run them, and must give the error of release 0.1.
+// A logged script of level 0.1 may have these commands, and must get the error of release 0.1.
 func TestNewerOptionsNeedTheirLevel(t *testing.T) {
 	for line, refusal := range map[string]string{
 		"SET k v IFNE x":         "syntax error",
@@ -58,7 +57,6 @@ func TestNewerOptionsNeedTheirLevel(t *testing.T) {
 	}
 	for _, line := range []string{
 		"SET k v IFNE x", "BITOP ONE d k", "ZRANK z a WITHSCORE", "XADD x ACKED * f v", "DIGEST k",
-		"XREAD STREAMS x +", "ZUNION 1 z AGGREGATE COUNT", "GEOSEARCH z BYPOLYGON 3 0 0 0 1 1 1",
 	} {
 		p, refusal := kv.Prepare(args(t, line))
 		require.Nil(t, refusal, line)

@@ -227,9 +227,6 @@ func TestATrialUsesOnlyTheProgramsOfTheGroup(t *testing.T) {
 	m.log("EVAL", source, "0")
 	require.Equal(t, ":1\r\n", m.try("EVAL", source, "0"))
 	require.Equal(t, ":1\r\n", m.try("EVALSHA", sha, "0"))
-
-	first := newScripted(t, release.First)
-	require.Empty(t, first.try("EVALSHA", first.load(source), "0"))
 }
 
 func TestATrialLeavesRefusalsToTheLog(t *testing.T) {

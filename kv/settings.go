@@ -129,9 +129,9 @@ func (s *Store) MemoryCap() int64 { return s.setup.settings.MaxMemory }
 // StandaloneReplies reports whether members answer probes as a standalone Redis does.
 func (s *Store) StandaloneReplies() bool { return s.setup.settings.StandaloneReplies != 0 }
 
-// LogsClients reports whether writes should have a [Command.Client], by the feature level and the setting log-clients.
+// LogsClients reports whether writes should have a [Command.Client], by the setting log-clients.
 func (s *Store) LogsClients() bool {
-	return s.has(release.LoggedClients) && s.setup.settings.LogClients != 0
+	return s.setup.settings.LogClients != 0
 }
 
 // RedisVersion returns the setting redis-version.

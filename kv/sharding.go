@@ -101,9 +101,6 @@ func (s *Store) Obstacles() (obstacles []string) {
 	if s.Sharded() {
 		return nil
 	}
-	if !s.has(release.Conversion) {
-		obstacles = append(obstacles, fmt.Sprintf("the group has feature level %v, and needs %v: run diskvctl upgrade finish", s.level, release.Conversion))
-	}
 	if s.replicaOf.move.Phase != switchover.None {
 		obstacles = append(obstacles, "the move from "+s.replicaOf.move.Source+" has not ended, and a sharded cluster has no way back: end it with REPLICAOF NO ONE")
 	} else if s.replicaOf.following() {

@@ -69,7 +69,6 @@ func editUsers(c *command.Call) {
 		cost += work.Visit + work.Hash*len(arg)
 	}
 	if c.Checking() {
-		checkEditLevel(c)
 		return
 	}
 	if command.Is(c.Args[1], "LOAD") && c.Has(release.UserFiles) {
@@ -90,19 +89,6 @@ func editUsers(c *command.Call) {
 	storeOf(c).setup.users = next
 	c.Space.AddEffect(next.Version<<32 ^ uint64(next.Bytes()) ^ uint64(crc32.Checksum(c.Args[2], castagnoli)))
 	c.Out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.Out, 2), int64(next.Version)), int64(deleted))
-}
-
-// checkEditLevel lets a group at feature level 0.1 name the remedy for an edit that it would refuse.
-func checkEditLevel(c *command.Call) {
-	later := command.Is(c.Args[1], "LOAD")
-	for i := 3; i < len(c.Args) && command.Is(c.Args[1], "SETUSER"); i++ {
-		for word := range bytes.FieldsSeq(c.Args[i]) {
-			later = later || acl.IsDatabaseRule(string(bytes.Trim(word, "()")))
-		}
-	}
-	if later {
-		c.Uses(release.UserFiles)
-	}
 }
 
 // loadCost returns the work for the users of LOAD. Each rule looks at the earlier ones of its user.

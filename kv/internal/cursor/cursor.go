@@ -60,7 +60,6 @@ func digestOf(key []byte) uint64 {
 }
 
 var (
-	wideNames   = nameRange{0, 1 << 39} // before release.ScriptState
 	queryNames  = nameRange{0, 1 << 32}
 	loggedNames = nameRange{1 << 32, 1e14>>shardBits - 1<<32} // some clients keep only 14 digits
 )
@@ -286,9 +285,7 @@ func (s *Scans) Position(c *command.Call, cursor uint64) string {
 		return key
 	}
 	names := queryNames
-	if !c.Has(release.ScriptState) {
-		names = wideNames
-	} else if cursor>>shardBits >= loggedNames.first {
+	if cursor>>shardBits >= loggedNames.first {
 		names = loggedNames
 	}
 	key, spent := s.local.search(c.DB.Shards[cursor%shard.Count], names, cursor, c.Budget.Left/2) // the rest is for the page
@@ -298,14 +295,11 @@ func (s *Scans) Position(c *command.Call, cursor uint64) string {
 
 // Cursor returns a cursor for a key, which it copies.
 func (s *Scans) Cursor(c *command.Call, id shard.ID, key []byte) uint64 {
-	switch {
-	case c.Logged:
-		c.Spend(work.Hash * len(key))
-		return s.editLogged(c).give(loggedNames, id, key)
-	case c.Has(release.ScriptState):
+	if !c.Logged {
 		return s.local.give(queryNames, id, key)
 	}
-	return s.local.give(wideNames, id, key)
+	c.Spend(work.Hash * len(key))
+	return s.editLogged(c).give(loggedNames, id, key)
 }
 
 // editLogged returns the table of logged commands for a change. A script clones the table only

@@ -10,7 +10,6 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search/schema"
-	"diskv/kv/internal/search/text"
 	"diskv/kv/internal/work"
 )
 
@@ -155,10 +154,8 @@ func create(c *command.Call) {
 		return
 	}
 	if c.Checking() { // no budget would pay for the paths
-		def, err := schema.Parse(c.Args[2:])
-		if !failed(c, err) && def.Language == text.Chinese {
-			c.Uses(release.ChineseText)
-		}
+		_, err := schema.Parse(c.Args[2:])
+		failed(c, err)
 		return
 	}
 	e, err := define(c.Level, 0, string(c.Args[1]), c.Args[2:], c.Space.Slot, c.Budget)

@@ -3,7 +3,6 @@ package stream
 import (
 	"fmt"
 	"math"
-	"slices"
 
 	"diskv/internal/data/seq"
 	"diskv/internal/data/stream"
@@ -115,9 +114,6 @@ func (s *keyRead) ready() bool {
 // adds GROUP group consumer [NOACK] [CLAIM min-idle].
 func xread(c *command.Call) {
 	r, refusal := c.StreamRead()
-	if c.Checking() && !r.Grouped && slices.ContainsFunc(r.Ids, func(id []byte) bool { return command.Is(id, "+") }) {
-		c.Uses(release.ReadLastEntry)
-	}
 	// Any error must precede the first delivery.
 	if r.Grouped && len(r.Keys) > 1 && !c.Checking() {
 		for i := 0; i < len(r.Keys) && refusal == "" && c.Going(); i++ {

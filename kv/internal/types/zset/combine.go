@@ -52,11 +52,6 @@ func parseCombination(c *command.Call, operation draft.Operation) (b *combinatio
 	case n > int64(len(c.Args)-first):
 		c.Fail(command.ErrSyntax)
 	case c.Checking():
-		for i := first + int(n) + 1; i < len(c.Args); i++ {
-			if command.Is(c.Args[i], "COUNT") && command.Is(c.Args[i-1], "AGGREGATE") {
-				c.Uses(release.AggregateCount)
-			}
-		}
 	case c.Budget.Hold(draft.OperandBytes * int(n)):
 		b = &combination{Combination: draft.Combination{C: c, Operation: operation, Operands: make([]draft.Operand, 0, n)}}
 		b.Aggregate = b.aggregate

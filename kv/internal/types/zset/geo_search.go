@@ -49,9 +49,6 @@ type geoQuery struct {
 func geoSearch(syntax geoSyntax) func(*command.Call) {
 	return func(c *command.Call) {
 		if c.Checking() {
-			if syntax == areaInOptions && command.Is(c.Args[c.Spec.LastKey+1], "BYPOLYGON") {
-				c.Uses(release.GeoPolygons)
-			}
 			return
 		}
 		q := geoQuery{c: c, syntax: syntax, places: draft.OpenSortedSet(c, c.Args[c.Spec.LastKey]), destination: c.Spec.LastKey - 1}
