@@ -71,7 +71,9 @@ func (m *shardMover) run(rd *round, options *Options) {
 			return
 		}
 	}
-	m.step(rd)
+	if r.Level() >= release.Floor {
+		m.step(rd)
+	}
 }
 
 // observe makes a step due if the store has changed in a way that concerns the mover.

@@ -58,7 +58,7 @@ func floors(r *replica.Replica) (sum uint64) {
 func (rt *Router) Thaw(args [][]byte) (reply []byte) {
 	err := rt.node.Do(func(r *replica.Replica) {
 		if _, _, leading := r.Leader(); leading {
-			reply = rt.node.Loop().Mover().AnswerThaw(node.StoreOf(r), r.Level(), args)
+			reply = rt.node.Loop().Mover().AnswerThaw(node.StoreOf(r), args)
 		}
 	})
 	if err != nil || reply == nil {

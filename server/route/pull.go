@@ -41,7 +41,7 @@ func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.
 			if found {
 				waits = false
 				if heir {
-					waits = rt.node.Loop().Mover().Withholds(frozen, config, to, r.Level(), leading)
+					waits = rt.node.Loop().Mover().Withholds(frozen, config, to, leading)
 				}
 				return
 			}
@@ -73,7 +73,7 @@ func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.
 	case found:
 		chunk, err := rt.chunk(frozen, min(level, v.Level), cursor, chunkBytes)
 		if err == nil {
-			out, err = migrate.AppendPart(dst, chunk, offset, maxPart, level, logTime)
+			out, err = migrate.AppendPart(dst, chunk, offset, maxPart, logTime)
 		}
 		if err != nil {
 			return dst, migrate.ChunkRefusal(v.group, err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -41,8 +40,6 @@ func (m *Mover) CallOff() (done func() bool, refusal string) {
 	switch {
 	case m.measured == nil:
 		return nil, "TRYAGAIN this member has not begun to lead"
-	case m.level < release.CallOff:
-		return nil, fmt.Sprintf("ERR the group has feature level %v, and needs %v: run diskvctl upgrade finish", m.level, release.CallOff)
 	case slices.ContainsFunc(m.streams, func(s *stream) bool { return s.callOff.arrival.Heir }):
 		return nil, "ERR a move cannot be called off while it recovers from the loss of a group: raise maxmemory or --max-memory"
 	}
@@ -67,7 +64,7 @@ func (m *Mover) lacksSpace() bool {
 
 // stepCallOff asks the source of a stream if an order, a floor or a lack of space calls for that.
 func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
-	if m.measured == nil || m.level < release.CallOff {
+	if m.measured == nil {
 		return
 	}
 	c.arrival = m.measured.Arrival(in)
@@ -111,7 +108,7 @@ func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 
 // AnswerThaw returns the reply of a leader to DISKV.THAW, which has six arguments. It proposes the thaw, and answers NOTYET until
 // that has had its effect. Then the reply is the number of the next batch, or 0 if the group has no such shards.
-func (m *Mover) AnswerThaw(store *kv.Store, level release.Level, args [][]byte) []byte {
+func (m *Mover) AnswerThaw(store *kv.Store, args [][]byte) []byte {
 	var numbers [5]uint64
 	for i, bits := range [...]int{64, 64, 64, 64, 32} {
 		n, err := strconv.ParseUint(string(args[1+i]), 10, bits)
@@ -129,8 +126,6 @@ func (m *Mover) AnswerThaw(store *kv.Store, level release.Level, args [][]byte) 
 		return resp.AppendError(nil, fmt.Sprintf("ERR this member does not belong to group %d of the caller's cluster", from))
 	case h.Config == nil || h.Config.Num < config || departs && next < told.Floor:
 		return resp.AppendError(nil, CodeNotYet+" this member lags")
-	case level < release.CallOff && told.Floor == 0:
-		return resp.AppendError(nil, CodeNotYet+" this group cannot thaw shards at its feature level")
 	case store.Thaws(config, to, told):
 		m.propose(kv.AppendThaw(nil, config, to, told))
 		return resp.AppendError(nil, CodeNotYet+" the shards are still frozen")
@@ -141,9 +136,9 @@ func (m *Mover) AnswerThaw(store *kv.Store, level release.Level, args [][]byte) 
 }
 
 // Withholds reports whether a member must keep a batch from an heir, which gets only sealed ones. A leader then proposes
-// the seal. Below the level of call-offs only the leader knows that nothing has thawed.
-func (m *Mover) Withholds(batch *kv.Outgoing, config uint64, to shard.GroupID, level release.Level, leading bool) bool {
-	if batch.Sealed() || leading && level < release.CallOff {
+// the seal.
+func (m *Mover) Withholds(batch *kv.Outgoing, config uint64, to shard.GroupID, leading bool) bool {
+	if batch.Sealed() {
 		return false
 	}
 	if leading {

@@ -50,22 +50,6 @@ func TestConversionContinuesAfterEveryStep(t *testing.T) {
 	}
 }
 
-func TestUsersPrecedeTheShardsAfterALateUpgrade(t *testing.T) {
-	w := newCluster(t, 1, 2)
-	source, heir := w.groups[0], w.groups[1]
-	source.store.RaiseLevel(release.Second)
-	source.command("DISKV.ACL", "SETUSER", "app", "on")
-	source.up = false
-	w.join(1)
-	w.join(2)
-	w.until("the second group awaits shards", func() bool { return len(heir.store.Migration().Incoming) > 0 })
-	w.step()
-	heir.store.RaiseLevel(release.Second)
-	source.up = true
-	w.until("the shard moves", func() bool { return w.serving("foo") == heir })
-	require.NotNil(t, heir.store.Users().Named("app"))
-}
-
 func TestConversionRefusesShardmastersInUse(t *testing.T) {
 	for want, use := range map[string]func(w *world){
 		"have other groups already":   func(w *world) { w.join(2) },

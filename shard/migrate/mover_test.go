@@ -288,7 +288,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 			switch {
 			case !ok && waits:
 				if g.up {
-					g.mover.Wanted(release.First, num(1), shard.GroupID(num(2)), batch, 0)
+					g.mover.Wanted(release.Current, num(1), shard.GroupID(num(2)), batch, 0)
 				}
 				w.batches = max(w.batches, batch)
 				return fail("NOTYET")
@@ -305,7 +305,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 				if w.spoil != nil {
 					w.spoil(chunk)
 				}
-				reply, err := migrate.AppendPart(nil, chunk, int64(num(5)), 300, release.First, 0)
+				reply, err := migrate.AppendPart(nil, chunk, int64(num(5)), 300, 0)
 				require.NoError(w.t, err)
 				return read(w.t, reply)
 			case h.Config != nil && h.Config.Num >= num(1):
@@ -502,19 +502,19 @@ func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 	}}
 	proposed := func(now time.Duration) [][]byte { return m.Step(now, true, 1, state).Propose }
 	require.Empty(t, proposed(0), "nobody has asked")
-	m.Wanted(release.First, 5, 2, 1, 0)
-	m.Wanted(release.First, 4, 2, 0, 0)
+	m.Wanted(release.Current, 5, 2, 1, 0)
+	m.Wanted(release.Current, 4, 2, 0, 0)
 	require.Empty(t, proposed(1), "not the next one, and another config")
-	m.Wanted(release.First, 5, 2, 0, 0)
+	m.Wanted(release.Current, 5, 2, 0, 0)
 	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2))
-	m.Wanted(release.First, 5, 2, 0, 0)
+	m.Wanted(release.Current, 5, 2, 0, 0)
 	require.Empty(t, proposed(3), "it is on its way")
 	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2+2*time.Second), "it was lost")
 	state.Outgoing[0].Batches, state.Outgoing[0].Waiting = 1, 5
 	require.Empty(t, proposed(10*time.Second), "it is done")
-	m.Wanted(release.First, 5, 2, 1, 0)
+	m.Wanted(release.Current, 5, 2, 1, 0)
 	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 1, 77)}, proposed(11*time.Second))
-	m.Wanted(release.First, 5, 2, 1, 0)
+	m.Wanted(release.Current, 5, 2, 1, 0)
 	m.Step(12*time.Second, false, 1, state)
 	require.Empty(t, proposed(20*time.Second), "a follower drops its state")
 }
@@ -530,7 +530,7 @@ func TestMigrationIsRateLimited(t *testing.T) {
 	frozen := func(from, to time.Duration) int {
 		before := state.Outgoing[0].Batches
 		for now := from; now < to; now += 10 * time.Millisecond {
-			m.Wanted(release.First, 3, 2, uint32(state.Outgoing[0].Batches), 0)
+			m.Wanted(release.Current, 3, 2, uint32(state.Outgoing[0].Batches), 0)
 			for _, cmd := range m.Step(now, true, 1, state).Propose {
 				require.Equal(t, kv.AppendFreeze(nil, 3, 2, uint32(state.Outgoing[0].Batches), megabyte), cmd)
 				state.Outgoing[0].Batches++

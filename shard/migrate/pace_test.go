@@ -82,7 +82,7 @@ func (p pacedMove) run(t *testing.T) (r moveRecord) {
 		r.chunks = append(r.chunks, size)
 		chunk, err := frozen.Chunk(req.Args[3], size)
 		require.NoError(t, err)
-		reply, err := migrate.AppendPart(nil, chunk, 0, kv.MaxChunk, release.First, 0)
+		reply, err := migrate.AppendPart(nil, chunk, 0, kv.MaxChunk, 0)
 		target.mover.Answered(req.ID, read(t, reply), err)
 	}
 	logged, kept := 0, int64(0)
@@ -186,14 +186,14 @@ func leaving(targets ...shard.GroupID) kv.Migration {
 
 func TestTheLastBatchCountsAndAWantExpiresDuringItsDebt(t *testing.T) {
 	m, state := migrate.New(migrate.Options{Group: 1, Rate: mib}), leaving(2, 3)
-	m.Wanted(release.First, 5, 2, 0, 0)
+	m.Wanted(release.Current, 5, 2, 0, 0)
 	require.Len(t, m.Step(0, true, 1, state).Propose, 1)
 	state.Outgoing[0] = kv.Departure{Config: 5, To: shard.Group{ID: 2}, Batches: 1, Shards: 10, Bytes: 10 * mib}
 	m.Step(time.Second, true, 1, state)
-	m.Wanted(release.First, 5, 3, 0, 0)
+	m.Wanted(release.Current, 5, 3, 0, 0)
 	require.Empty(t, m.Step(2*time.Second, true, 1, state).Propose, "the cap")
 	require.Empty(t, m.Step(11*time.Second, true, 1, state).Propose, "group 3 has stopped asking")
-	m.Wanted(release.First, 5, 3, 0, 0)
+	m.Wanted(release.Current, 5, 3, 0, 0)
 	require.Len(t, m.Step(12*time.Second, true, 1, state).Propose, 1)
 }
 
@@ -214,7 +214,7 @@ func TestAWantedBatchIsPulledDespiteTheDebtOfAnotherStream(t *testing.T) {
 	frozen, _ := source.store.Outgoing(config.Num, 2, 0)
 	chunk, err := frozen.Chunk(nil, mib)
 	require.NoError(t, err)
-	reply, err := migrate.AppendPart(nil, chunk, 0, mib, release.First, 0)
+	reply, err := migrate.AppendPart(nil, chunk, 0, mib, 0)
 	require.NoError(t, err)
 
 	m := migrate.New(migrate.Options{Group: 2, Rate: kib})

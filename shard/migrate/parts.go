@@ -5,34 +5,27 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 )
 
 // AppendPart appends the reply to DISKV.PULL: the length of the chunk, and at most most bytes of it from offset on.
-// If the level of the target allows it, the present log time of this member follows, in ns. The chunk cannot have that
+// The present log time of this member follows, in ns. The chunk cannot have that
 // time, because its parts may come from different members.
-func AppendPart(dst, chunk []byte, offset int64, most int, target release.Level, logTime int64) ([]byte, error) {
+func AppendPart(dst, chunk []byte, offset int64, most int, logTime int64) ([]byte, error) {
 	if offset >= int64(len(chunk)) {
 		return dst, fmt.Errorf("offset %d: the chunk has %d bytes", offset, len(chunk))
 	}
-	part, dated := chunk[offset:], target >= release.AgingOnTheWay
-	if dated {
-		dst = resp.AppendArray(dst, 3)
-	} else {
-		dst = resp.AppendArray(dst, 2)
-	}
+	part := chunk[offset:]
+	dst = resp.AppendArray(dst, 3)
 	dst = resp.AppendInt(dst, int64(len(chunk)))
 	dst = resp.AppendBulk(dst, part[:min(len(part), most)])
-	if dated {
-		dst = resp.AppendInt(dst, logTime)
-	}
+	dst = resp.AppendInt(dst, logTime)
 	return dst, nil
 }
 
 // readPart parses a reply of [AppendPart]. more reports whether the chunk continues.
 func readPart(v resp.Value, offset int) (part []byte, more, ok bool) {
-	if len(v.Elems) < 2 || len(v.Elems[1].Str) == 0 || v.Elems[0].Int > kv.MaxChunkBytes {
+	if len(v.Elems) < 3 || len(v.Elems[1].Str) == 0 || v.Elems[0].Int > kv.MaxChunkBytes {
 		return nil, false, false
 	}
 	part = v.Elems[1].Str
@@ -47,8 +40,5 @@ type sourceClock struct {
 
 // readClock returns the clock in such a reply, which has just arrived.
 func readClock(v resp.Value, now time.Duration) sourceClock {
-	if len(v.Elems) < 3 {
-		return sourceClock{}
-	}
 	return sourceClock{logTime: v.Elems[2].Int, heardAt: now}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"diskv/internal/anysort"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -82,14 +81,9 @@ func (m *Mover) intake() kv.ShardSize { return m.disk.bound(m.measured.ShardInta
 // refusesBatches reports whether the memory of the group is full, or a disk is low.
 func (m *Mover) refusesBatches() bool { return m.full || m.disk.Low }
 
-// makesOffer reports whether the next question of a stream names the free memory.
-func (m *Mover) makesOffer(s *stream) bool {
-	return m.level >= release.FittingShards && m.measured != nil && !s.plain
-}
-
 // onlyReports reports whether a full group asks for the next batch of a stream just to show its lack of memory or disk space.
 func (m *Mover) onlyReports(s *stream) bool {
-	if !m.refusesBatches() || !s.betweenBatches() || !m.makesOffer(s) {
+	if !m.refusesBatches() || !s.betweenBatches() || m.measured == nil {
 		return false
 	}
 	free := m.intake()
@@ -152,7 +146,7 @@ func (s *stream) claim() kv.ShardSize {
 
 // awaitsInstalls reports whether the free memory is so short that the next offer must wait for the exact size of the last batch.
 func (m *Mover) awaitsInstalls(s *stream) bool {
-	if len(s.proposed) == 0 || !m.makesOffer(s) {
+	if len(s.proposed) == 0 || m.measured == nil {
 		return false
 	}
 	free := m.intake()

@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/resp"
@@ -28,7 +27,7 @@ func (m *Mover) hasSetup(s *stream, servers []string) bool {
 	switch {
 	case c.done:
 	case m.heir == nil || !m.heir.TakesSetup():
-		return true // for now: the feature level may rise before the first shard comes
+		return true
 	case c.received != nil:
 		m.proposeSetup(s)
 	case m.due(&s.ask):
@@ -39,15 +38,11 @@ func (m *Mover) hasSetup(s *stream, servers []string) bool {
 
 func (m *Mover) askSetup(s *stream, servers []string) {
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
-		switch {
-		case err == nil:
-			s.setup.received = v.Str
-		case strings.HasPrefix(err.Error(), "ERR unknown command"): // release 0.1
-			s.setup.done = true
-		default:
+		if err != nil {
 			m.backOff(&s.ask, pullBackoffMin, pullBackoffMax)
 			return
 		}
+		s.setup.received = v.Str
 		m.repeatAfter(&s.ask, 0)
 	}, word("DISKV.CLUSTER"), word("SETUP"), number(s.from), number(m.state.Config.Lineage), number(s.config))
 }

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -31,7 +29,6 @@ type stream struct {
 	movedAt  time.Duration // time of its last change
 	next     []byte        // cursor of the next question
 	parts    []byte        // the received parts of the next chunk
-	plain    bool          // the next question omits the feature level, which release 0.1 refuses
 	held     bool          // the first chunk of a batch waits for the programs of its source
 	ended    bool          // the last chunk has been proposed
 	proposed []proposal    // the chunks that are proposed and not yet applied
@@ -43,8 +40,7 @@ type stream struct {
 	batch      batchProgress
 	latency    latency // from the question for a chunk to its effect
 
-	checker kv.ChunkChecker // for level 0.1
-	refusal error           // of the last chunk
+	refusal error // of the last chunk
 }
 
 // proposal is a chunk on its way through the log.
@@ -158,11 +154,9 @@ func (m *Mover) pull(s *stream, servers []string) {
 		s.wanting = kv.StartsBatch(start)
 	}
 	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(s.chunkBytes), number(offset), number(m.state.Config.Lineage)}
-	if m.level >= release.LevelInPull && !s.plain {
-		args = append(args, number(int(m.level)))
-	}
+	args = append(args, number(int(m.level)))
 	reporting := m.onlyReports(s)
-	if m.makesOffer(s) {
+	if m.measured != nil {
 		free := m.offer(s)
 		if s.betweenBatches() {
 			s.offered = free
@@ -179,7 +173,6 @@ func (m *Mover) pull(s *stream, servers []string) {
 		}
 	}
 	m.send(&s.ask, servers, func(v resp.Value, err error) {
-		s.plain = err != nil && strings.HasPrefix(err.Error(), BadPull)
 		// A call-off may have overtaken the question. Its thaw empties the batch, and the source then knows the cursor no more.
 		outdated := !bytes.Equal(start, s.next)
 		if gone(err, s.from) && !outdated {
@@ -210,7 +203,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 			return
 		}
 		clock := readClock(v, m.now)
-		s.refusal = m.check(s, chunk)
+		s.refusal = m.check(chunk)
 		if s.refusal != nil {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
@@ -236,14 +229,12 @@ func (m *Mover) pull(s *stream, servers []string) {
 	}, args...)
 }
 
-// check returns an error if a chunk has an inconsistent value. At level 0.1 the state installs any layout, and a replay must do
-// the same. So the leader checks every part, and needs a second copy of the arriving collection for that. Later the state refuses
-// such a chunk itself. The stream then restarts at that chunk, and this check finds the reason.
-func (m *Mover) check(s *stream, chunk []byte) error {
-	if m.level < release.CheckedChunks || m.measured == nil {
-		return s.checker.Check(chunk)
+// check returns an error if a chunk has an inconsistent value. The state refuses such a chunk itself. The stream
+// then restarts at that chunk, and this check finds the reason.
+func (m *Mover) check(chunk []byte) error {
+	if m.measured == nil {
+		return nil
 	}
-	s.checker = kv.ChunkChecker{}
 	return m.measured.CheckChunk(chunk)
 }
 
@@ -266,9 +257,6 @@ func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead, clock sourc
 		s.batch = batchProgress{}
 	}
 }
-
-// BadPull begins the error of every release for wrong arguments of DISKV.PULL.
-const BadPull = "ERR DISKV.PULL needs"
 
 // refusedChunk describes a stream whose source sends a broken value, or returns "".
 func (m *Mover) refusedChunk() string {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/shard/migrate"
 )
 
@@ -27,6 +26,7 @@ func TestInconsistentValueIsNotProposed(t *testing.T) {
 		end := len(chunk) - 4
 		binary.LittleEndian.PutUint32(chunk[end:], crc32.Checksum(chunk[:end], crc32.MakeTable(crc32.Castagnoli)))
 	}
+	taker.mover.MeasureShards(taker.store, 0)
 	w.give(taker.id)
 	w.until("the refusal", func() bool { return taker.mover.Problem() != "" })
 	require.Contains(t, taker.mover.Problem(), `group 1 sends an inconsistent value (hash "key": entry 1 repeats a name)`)
@@ -66,27 +66,6 @@ func TestGoneCountsOnlyForThePresentCursor(t *testing.T) {
 		out := taker.mover.Step(w.now, true, taker.incarnation, state)
 		require.Equal(t, calledOff, len(out.Propose) == 0)
 	}
-}
-
-// The checker of level 0.1 keeps a copy of the arriving collection, which a receiver has no memory for.
-func TestAnArrivingCollectionIsKeptOnlyOnce(t *testing.T) {
-	w := newWorld(t, 1, 2)
-	w.faults = false
-	source, taker := w.groups[0], w.groups[1]
-	w.give(source.id)
-	w.until("the beginning", w.settled)
-	for range 100 {
-		source.command("RPUSH", "key", strings.Repeat("x", 200))
-	}
-	taker.store.RaiseLevel(release.CheckedChunks)
-	taker.mover.SetLevel(release.CheckedChunks)
-	taker.mover.MeasureShards(taker.store, 0)
-	w.give(taker.id)
-	w.until("the arrival", func() bool {
-		require.False(t, taker.mover.KeepsCopy())
-		return w.settled()
-	})
-	require.Equal(t, ":100\r\n", taker.command("LLEN", "key"))
 }
 
 func TestALowDiskStopsABatch(t *testing.T) {

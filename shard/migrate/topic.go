@@ -4,18 +4,16 @@ import (
 	"fmt"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
 )
 
 // Topic is a part of the state that all groups of a cluster copy from each other. Each topic has its own
-// ledger and its own questions, because a group may not have the level of all.
+// ledger and its own questions.
 type Topic struct {
 	Command string // with which groups exchange it
 	Noun    string // for messages
 
-	level   release.Level
 	shared  func(*kv.Store) bool
 	version func(*kv.Store) uint64
 	after   func(*kv.Store, uint64) kv.ProgramChanges
@@ -25,11 +23,11 @@ type Topic struct {
 // The topics.
 var (
 	Programs = &Topic{
-		Command: "DISKV.PROGRAMS", Noun: "functions and scripts", level: release.SharedPrograms, shared: (*kv.Store).SharesPrograms,
+		Command: "DISKV.PROGRAMS", Noun: "functions and scripts", shared: (*kv.Store).SharesPrograms,
 		version: (*kv.Store).ProgramsVersion, after: (*kv.Store).ProgramsAfter, merge: (*kv.Store).MergeCommand,
 	}
 	Setup = &Topic{
-		Command: "DISKV.SETUP", Noun: "users and settings", level: release.SharedSetup, shared: (*kv.Store).SharesSetup,
+		Command: "DISKV.SETUP", Noun: "users and settings", shared: (*kv.Store).SharesSetup,
 		version: (*kv.Store).SetupVersion, after: (*kv.Store).SetupAfter, merge: (*kv.Store).MergeSetupCommand,
 	}
 )
@@ -49,7 +47,7 @@ func SharedTopics(store *kv.Store) (topics []*Topic) {
 func (t *Topic) Refuse(store *kv.Store, id shard.GroupID, lineage uint64) string {
 	switch {
 	case !t.shared(store):
-		return fmt.Sprintf("ERR this group shares no %s: it has no config or not feature level %v", t.Noun, t.level)
+		return fmt.Sprintf("ERR this group shares no %s: it has no config", t.Noun)
 	case store.Migration().Group != id || store.Foreign(lineage):
 		return fmt.Sprintf("ERR this member does not belong to group %d of the caller's cluster", id)
 	}

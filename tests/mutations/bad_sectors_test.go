@@ -2,9 +2,6 @@ package mutations
 
 // ofBadSectors breaks the rules of docs/dev/protocol.md, "Unreadable files".
 var ofBadSectors = []mutation{
-	{"a member gives up an unreadable disk without a quorum", "replica/unreadable.go",
-		"m.Leaving == 0 && m.Voters.Majority(led)", "m.Leaving == 0 && m.Voters.Majority(led) || MUTANT && led != 0",
-		"replica", "TestOnlyASoundPartnerOrAPermitSparesAnUnreadableDisk/one"},
 	{"a damaged member spares an unreadable disk", "replica/unreadable.go",
 		"if !holdsData(m) ||", "if !holdsData(m) && !MUTANT ||",
 		"replica", "TestOnlyASoundPartnerOrAPermitSparesAnUnreadableDisk/damaged"},

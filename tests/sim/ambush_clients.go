@@ -53,7 +53,9 @@ func (w *group) ambushClients(n int, more func() bool) {
 		}
 		w.scene, n = s, n-1
 		switch {
-		case s.leader.rep.Level() < release.Second:
+		case s.leader.rep.Level() < release.Floor:
+			s.oldGroupStartsAnew()
+		case s.leader.rep.Level() < newBuild:
 			s.levelRisesUnderLoad()
 		case w.archive != nil && len(s.nodes) > 2 && w.archive.dice.chance(0.5):
 			s.snapshotCoversArchivists()
@@ -422,13 +424,13 @@ func (s *scene) loadAll() {
 // group has raised its level.
 func (s *scene) levelRisesUnderLoad() {
 	for _, n := range append(s.followers, s.leader) {
-		n.deploy(s.newBuild)
+		n.deploy(newBuild)
 	}
-	due := func() bool { return s.group.leader() != nil && s.group.leader().rep.Levels().Next == s.newBuild }
+	due := func() bool { return s.group.leader() != nil && s.group.leader().rep.Levels().Next == newBuild }
 	if !s.runUntil(8*s.timeout, due) {
 		return
 	}
-	for i := 0; i < 12 && s.level < s.newBuild && s.group.leader() != nil; i++ {
+	for i := 0; i < 12 && s.level < newBuild && s.group.leader() != nil; i++ {
 		s.run(s.group.leader(), s.writes()...)
 	}
 	s.loadAll()

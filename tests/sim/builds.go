@@ -10,18 +10,12 @@ import (
 	"diskv/replica"
 )
 
-// oldBuild is the feature level of the older of the two builds that members run.
-const oldBuild = release.First
-
-// drawNewBuild returns the level of the other build. A few light runs stay at level 0.3, whose scans cannot pause. Such a
-// scan exceeds the time limit of a run with long commands.
-func (w *world) drawNewBuild() release.Level {
-	plainLight := w.light && !w.changes && !w.follows && !w.aboutValues && w.long.share == 0
-	if plainLight && newDice(w.seed, 17).chance(0.1) {
-		return release.Third
-	}
-	return release.Current
-}
+// The builds that members run, by the highest level that they support.
+const (
+	ancientBuild = release.First // see floor.go
+	oldBuild     = release.Floor
+	newBuild     = release.Current
+)
 
 // drawOptions returns the options of a member's next process.
 func (n *node) drawOptions() replica.Options {
@@ -45,12 +39,13 @@ func (n *node) drawOptions() replica.Options {
 func (w *group) drawBuilds() {
 	mostlyNew := w.aboutValues || w.long.share > 0 || w.pieces.bytes > 0 || w.steward != nil || w.conversion != nil
 	if !w.light && !mostlyNew && !newDice(w.seed, 12).chance(0.33) || w.light && !w.follows && !w.changes && newDice(w.seed, 12).chance(0.1) {
+		w.drawAncientBuild()
 		return
 	}
 	d := w.newDice(60)
 	for _, n := range w.nodes {
 		if w.light || w.aboutValues || d.chance(0.9) || w.converts() && n.id == 0 {
-			n.build, n.upgraded = w.newBuild, true
+			n.build, n.bestBuild = newBuild, newBuild
 		}
 	}
 }
@@ -62,10 +57,10 @@ func (w *world) finishRollOut() {
 	for _, g := range w.groups {
 		all = append(all, g.nodes...)
 	}
-	begun := slices.ContainsFunc(all, func(n *node) bool { return n.upgraded })
+	begun := slices.ContainsFunc(all, (*node).upgraded)
 	for _, n := range all {
-		if n.upgraded || begun && w.moves != nil {
-			n.deploy(w.newBuild)
+		if n.upgraded() || begun && w.moves != nil {
+			n.deploy(newBuild)
 		}
 	}
 }
@@ -104,7 +99,7 @@ func (w *group) rollOut() {
 			if n.suffers(0.1) {
 				n.deploy(oldBuild)
 			} else if !w.calm {
-				n.deploy(w.newBuild)
+				n.deploy(newBuild)
 			}
 		})
 	}
@@ -116,33 +111,40 @@ func (n *node) deploy(build release.Level) {
 		return
 	}
 	n.w.printf("member %d gets the build of level %v", n.id, build)
-	n.build, n.upgraded = build, true
+	n.build, n.bestBuild = build, max(build, n.bestBuild)
 	n.crash()
 	n.w.after(0, func() { n.w.revive(n) })
 }
 
-// refused handles the error with which a process ends. The only valid reason is an old
-// build. The new one must then start from the same disk.
+// upgraded reports whether a member has ever had the new build.
+func (n *node) upgraded() bool { return n.bestBuild == newBuild }
+
+// refused handles the error with which a process ends. The only valid reasons are builds that do not fit. The right
+// one must then start from the same disk.
 func (n *node) refused(err error) {
-	if !errors.Is(err, release.ErrOther) || n.build != oldBuild {
+	if old, met := errors.AsType[*replica.OldReleaseError](err); met {
+		n.metAncientBuild(old)
+		return
+	}
+	if !errors.Is(err, release.ErrOther) || n.build == newBuild {
 		n.w.fail("member %d ends: %v", n.id, err)
 	}
 	n.w.mark("roll-back refused")
-	n.deploy(n.w.newBuild)
+	n.deploy(newBuild)
 }
 
-// checkLevel checks that the group has waited for the upgrade of every member.
+// checkLevel checks that the group has waited for the upgrade of every member, or of a majority for the floor.
 func (w *group) checkLevel(level release.Level) {
-	if w.level == oldBuild && level > w.level && w.check.highest > 1 && len(w.open) > 0 {
+	if level <= w.level {
+		return
+	}
+	if w.level != 0 && w.check.highest > 1 && len(w.open) > 0 {
 		w.mark("members: level raised with requests under way")
 	}
-	if level > w.level {
-		w.level, w.levelAt = level, w.check.through
-	}
-	for _, n := range w.nodes {
-		if level != oldBuild && !n.upgraded && !n.givenUp {
-			w.fail("the group has level %v, which member %d has never supported", level, n.id)
-		}
+	w.level, w.levelAt = level, w.check.through
+	lacking := w.members(func(n *node) bool { return n.bestBuild < level && !n.givenUp })
+	if len(lacking) > 0 && (level > release.Floor || 2*len(lacking) >= len(w.nodes)) {
+		w.fail("the group has level %v, which member %d has never supported", level, lacking[0].id)
 	}
 }
 

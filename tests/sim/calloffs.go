@@ -45,7 +45,7 @@ func (w *group) callOff() {
 // thaw returns the reply to DISKV.THAW.
 func (n *node) thaw(m *machine, args [][]byte) []byte {
 	if n.led {
-		return n.loop.Mover().AnswerThaw(m.store, n.rep.Level(), args)
+		return n.loop.Mover().AnswerThaw(m.store, args)
 	}
 	if st := n.rep.Status(); n.leaderIn(&st) != nil && st.Leader != n.id {
 		return resp.AppendError(nil, "MOVED 0 "+n.leaderIn(&st).address(false))

@@ -233,10 +233,8 @@ func (n *node) serve(args [][]byte, reply func([]byte)) bool {
 		switch name := string(args[0]); {
 		case m.masters != nil:
 			n.configure(m.masters, args, reply)
-		case name == "DISKV.CLUSTER" && n.build != oldBuild:
-			reply(setup(m, args))
 		case name == "DISKV.CLUSTER":
-			fail("ERR unknown command " + name)
+			reply(setup(m, args))
 		case !m.store.Sharded():
 			fail("ERR this group has no shardmasters")
 		case name == "DISKV.PULL":
@@ -262,21 +260,13 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	config, _ := resp.ParseInt(args[1])
 	to, _ := resp.ParseInt(args[2])
 	limit, _ := resp.ParseInt(args[4])
-	level := release.First
-	if len(args) > 7 {
-		if n.build == oldBuild {
-			n.w.mark("cluster: pulled from the old build")
-			fail(migrate.BadPull)
-			return
-		}
-		level = release.Level(must(strconv.Atoi(string(args[7]))))
-	}
+	level := release.Level(must(strconv.Atoi(string(args[7]))))
 	batch := must(kv.CursorBatch(args[3]))
 	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
 	waits := m.store.MayFreeze(uint64(config), shard.GroupID(to), batch)
 	withheld := false
 	if heir := string(args[len(args)-1]) == "SEALED"; ok && heir {
-		withheld = n.loop.Mover().Withholds(frozen, uint64(config), shard.GroupID(to), n.rep.Level(), n.led)
+		withheld = n.loop.Mover().Withholds(frozen, uint64(config), shard.GroupID(to), n.led)
 	}
 	st := n.rep.Status()
 	switch {
@@ -309,7 +299,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 			otherIncarnation := err != nil && batch == 0 && n.w.moves.lossy
 			var part []byte
 			if offset, _ := resp.ParseInt(args[5]); err == nil {
-				part, err = migrate.AppendPart(nil, chunk, offset, n.w.piece, level, logTime)
+				part, err = migrate.AppendPart(nil, chunk, offset, n.w.piece, logTime)
 			}
 			overtaken := err != nil && n.w.moves.hasThawed // the question may be older than the thaw
 			if otherIncarnation || overtaken || errors.Is(err, kv.ErrUnreadableShards) {

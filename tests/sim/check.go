@@ -499,8 +499,6 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 		return
 	case op == nil && proxied(command): // its application checks it
 		return
-	case op == nil && m.dropsOutgrownIndex(command):
-		return
 	case op == nil && capsMemory(command):
 		m.checkMemoryCap(reply)
 		return

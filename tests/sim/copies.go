@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -26,23 +25,10 @@ func (n *node) copyLimit() int64 {
 	return 256 << 10
 }
 
-// sent checks a message. A group that may have members of an older release knows neither windows nor other sources.
+// sent notes a message.
 func (c *copies) sent(n *node, e paxos.Envelope) {
-	w := n.w
-	switch m := e.Message.(type) {
-	case paxos.SnapshotReferral:
-		w.mark("one group: referral to a follower")
-		c.requireLevel(n, m)
-	case paxos.SnapshotAck:
-		if m.Window != 0 {
-			c.requireLevel(n, m)
-		}
-	}
-}
-
-func (c *copies) requireLevel(n *node, m paxos.Message) {
-	if n.w.level < release.Standings && !n.w.unchecked() {
-		n.w.fail("member %v sends a %T at level %v: %+v", n, m, n.w.level, m)
+	if _, refers := e.Message.(paxos.SnapshotReferral); refers {
+		n.w.mark("one group: referral to a follower")
 	}
 }
 

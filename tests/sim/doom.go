@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/replica"
 )
 
@@ -49,7 +50,7 @@ func (w *group) doom() {
 		n.crash()
 	}
 	left := d.IntN(w.plan.size/2 + 1)
-	if w.plan.size == 2 && w.nodes[0].upgraded && w.nodes[1].upgraded {
+	if w.plan.size == 2 && w.nodes[0].bestBuild >= release.Floor && w.nodes[1].bestBuild >= release.Floor {
 		left = 0 // one of two would go on; see survivorOf
 	}
 	w.printf("a majority loses its disks, %d members keep theirs at most", left)

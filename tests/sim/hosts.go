@@ -108,7 +108,8 @@ func (w *group) newcomer(id paxos.ReplicaID, address string) *node {
 		w.mark("changes: place used again")
 	}
 	n := newNode(w, id)
-	n.listens, n.build, n.upgraded = address, w.newBuild, true
+	n.listens = address
+	n.build, n.bestBuild = newBuild, newBuild
 	n.disk.format(replica.PhaseRecovering)
 	w.after(n.dice.around(w.plan.replica.ElectionTimeout/2), func() { w.revive(n) })
 	return n

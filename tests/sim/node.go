@@ -41,8 +41,8 @@ type node struct {
 	own       ownOptions
 	speed     time.Duration // divides the time of heavy commands
 	build     release.Level
-	givenUp   bool // a new group need not wait for its build
-	upgraded  bool // has ever had the new build
+	givenUp   bool          // a new group need not wait for its build
+	bestBuild release.Level // the newest that it has ever had
 
 	rep       *replica.Replica // nil while the process is down
 	process   int              // counts processes; callbacks of earlier ones are void
@@ -95,7 +95,8 @@ func newNode(w *group, id paxos.ReplicaID) *node {
 	host := len(w.hosts)
 	n := &node{w: w, id: id, host: host, dice: w.newDice(100 + uint64(host))}
 	w.hosts = append(w.hosts, n)
-	n.build, n.speed = oldBuild, n.dice.between(1, 4)
+	n.build, n.bestBuild = oldBuild, oldBuild
+	n.speed = n.dice.between(1, 4)
 	n.disk = newDisk(w, n)
 	if x := 2*n.dice.Float64() - 1; w.plan.leases {
 		n.clock.rate = leaseRate(x)
@@ -347,6 +348,7 @@ func (n *node) step() {
 	}
 	w.trace.note(w.now, noteStep, uint64(n.id), uint64(len(inputs)))
 	n.observe(&st)
+	n.checkFloor(out.Records)
 	n.serveCaches(out.Replies, &st, now.Mono)
 	n.followOutput(&out)
 	n.checkOptions(&out)

@@ -66,7 +66,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 		m.checkScan(limit + overhead)
 		return
 	}
-	if op.altersIndex() || op.handlesBlanks() || op.pushesNothing() {
+	if op.altersIndex() || op.pushesNothing() {
 		return // its script may run in a full group
 	}
 	if p.Grows && !op.refunds() && !m.hasRenewed(op, overhead) && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {

@@ -61,7 +61,7 @@ func (b *rollback) run() {
 	}
 	w, d := b.w, b.dice
 	victims := w.members(func(n *node) bool { return b.copies[n] != nil })
-	if len(victims) == 0 || len(w.nodes) == 1 || w.level < w.newBuild {
+	if len(victims) == 0 || len(w.nodes) == 1 || w.level < newBuild {
 		return
 	}
 	b.begun, b.victim = true, victims[d.IntN(len(victims))]

@@ -68,7 +68,7 @@ func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	if w.service == paxos.ServiceSharded {
 		// The simulated cluster holds no group back, so their levels differ more often than in diskvd.
 		n.rep.LimitLevel(0)
-		n.loop.SetClusterLevel(max(w.masters.level, release.First))
+		n.loop.SetClusterLevel(max(w.masters.level, release.Floor))
 	}
 	if n.rep.Paused() && n.suffers(0.1) {
 		n.loop.BetweenCommands(n.afterPause)
@@ -227,9 +227,4 @@ func (m *machine) checkMemoryCap(reply []byte) {
 		m.node.w.fail("maxmemory enters the log at level %v, with the reply %q", m.store.Level(), reply)
 	}
 	m.node.w.mark("members: maxmemory moves into the log")
-}
-
-// dropsOutgrownIndex reports whether a command that no client has sent drops an index, at a level that needs that.
-func (m *machine) dropsOutgrownIndex(command []byte) bool {
-	return m.store.Level() == release.Third && bytes.Contains(command, []byte("FT._DROPINDEXIFX"))
 }

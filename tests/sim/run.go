@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/shard"
@@ -57,7 +56,6 @@ type world struct {
 	load         load
 	long         longPlan
 	pieces       piecePlan
-	newBuild     release.Level // see drawNewBuild
 	trace        trace
 	marks        marks
 	faults       int
@@ -141,7 +139,6 @@ func Run(o Options) (res Result) {
 	w.jobs = newLedger(w)
 	w.drawLong()
 	w.drawPieces()
-	w.newBuild = w.drawNewBuild()
 	if o.Groups {
 		w.drawGroups(newDice(o.Seed, 6))
 	} else {

@@ -80,6 +80,11 @@ func TestGroupsMeetRareEvents(t *testing.T) {
 	meet(t, Options{Groups: true, Ops: 60}, searchOrder(1, 50, 1, 1, 9), "cluster: member restored again", "cluster: pipeline stopped")
 }
 
+func TestOldGroupsRiseToTheFloor(t *testing.T) {
+	meet(t, Options{Light: true}, searchOrder(1, 300, 1), "members: a majority rises to the floor")
+	meet(t, Options{}, searchOrder(1, 200, 1), "one group: back to the ancient build")
+}
+
 // meet runs seeds until each of some events has happened.
 func meet(t *testing.T, o Options, seeds []uint64, wanted ...mark) {
 	t.Helper()

@@ -86,7 +86,7 @@ func (w *group) proveOrders() {
 	if s == nil || w.membership().At != 0 && !s.dice.chance(0.15) {
 		return
 	}
-	supports := func(n *node) bool { return n.build == n.w.newBuild }
+	supports := func(n *node) bool { return n.build == newBuild }
 	if w.places(supports) != w.membership().Voters {
 		return
 	}

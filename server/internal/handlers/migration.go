@@ -60,7 +60,7 @@ func pull(c *Client, args [][]byte) {
 	}
 	free, ok5 := readOffer(args[min(8, len(args)):])
 	if !ok5 || err != nil || !ok1 || !ok2 || !ok3 || !ok4 || config < 1 || to < 1 || limit < 1 || offset < 0 {
-		c.fail(migrate.BadPull + " the numbers of a config and of a group, a cursor, a size above 0, and an offset")
+		c.fail("ERR DISKV.PULL needs the numbers of a config and of a group, a cursor, a size above 0, and an offset")
 		return
 	}
 	if !c.member.Router.View().Sharded() {
