@@ -81,8 +81,8 @@ func TestGroupsMeetRareEvents(t *testing.T) {
 }
 
 func TestOldGroupsRiseToTheFloor(t *testing.T) {
-	meet(t, Options{Light: true}, searchOrder(1, 300, 1), "members: a majority rises to the floor")
-	meet(t, Options{}, searchOrder(1, 200, 1), "one group: back to the ancient build")
+	meet(t, Options{Light: true}, searchOrder(1, 300, 1, 53), "members: a majority rises to the floor")
+	meet(t, Options{Ops: defaultOps}, searchOrder(1, 200, 1, 127), "one group: back to the ancient build")
 }
 
 // meet runs seeds until each of some events has happened.
