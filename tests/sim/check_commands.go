@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"diskv/kv"
+	"diskv/paxos"
 )
 
 // choosesForward reports whether a command gives a sharded group the option with which it may found its cluster.

@@ -13,7 +13,6 @@ import (
 	"diskv/server/node"
 	"diskv/shard"
 	"diskv/shard/mark"
-	"diskv/shard/migrate"
 )
 
 var migrationHandlers = []handler{
