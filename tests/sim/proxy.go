@@ -28,9 +28,6 @@ type sidecar struct {
 	harm  float64 // chance that a link fails at one of its messages
 	bulky bool    // some replies fill the memory for held ones
 	ended bool
-	// sixthUntil is the time up to which the members show the proxy at most level 0.6, which no build of the simulation has. Each
-	// operation then gets its own session, as from a proxy of that release.
-	sixthUntil time.Duration
 
 	relays   map[string]*link // the newest one of each token
 	apps     []*application
@@ -76,9 +73,6 @@ func (w *group) startProxy() {
 	s.impatience = newImpatience(s.dice)
 	if d := w.newDice(902); d.chance(0.3) {
 		s.impatience.timeout = d.between(relay.GivesUpAfter/16, relay.GivesUpAfter/2)
-	}
-	if d := w.newDice(901); d.chance(0.4) {
-		s.sixthUntil = w.now + d.between(0, 20*w.load.timeout)
 	}
 	w.proxy = s
 	s.every(proxy.TickInterval, s.tick)
@@ -242,10 +236,6 @@ func (m *receipts) Finish(r replica.Reply) {
 }
 
 func (s *sidecar) identityOf(n *node, r *replica.Replica) []byte {
-	level := r.Level()
-	if s.w.now < s.sixthUntil {
-		level = min(level, release.Sixth)
-	}
 	ready := "no"
 	if r.Serves() && r.Numbers() {
 		if ok, _ := r.Ready(); ok {
@@ -253,7 +243,7 @@ func (s *sidecar) identityOf(n *node, r *replica.Replica) []byte {
 		}
 	}
 	return resp.AppendStrings(resp.AppendArray(nil, 14), "unheard", unheardBy(n, r), "cluster_id", "1", "member", addressOf(n), "supported_level", release.Current.String(),
-		"feature_level", level.String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
+		"feature_level", r.Level().String(), "ready", ready, "roster", fmt.Sprint(r.Members().Voters))
 }
 
 // unheardBy lists the members that a leader has not heard for a second.

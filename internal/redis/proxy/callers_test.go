@@ -16,9 +16,9 @@ const result = "celery-task-meta-1"
 func (s *script) closeDelayedCaller(behind uint64) {
 	c := talk{s.Open(), s}
 	c.say("SUBSCRIBE " + result)
-	c.greetFollowing()
+	c.greet()
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	require.False(s.tb, c.Closed(), "it has no cursor yet")
 	c.answer("(?s)DISKV.FOLLOW .* SUBSCRIBE "+result, position(behind, behind), push("subscribe", result, "1"))
 	c.hears(".*")
@@ -29,7 +29,7 @@ func (s *script) closeDelayedCaller(behind uint64) {
 func (s *script) subscribe(channel string) (talk, string) {
 	c := talk{s.Open(), s}
 	c.say("SUBSCRIBE " + channel)
-	c.greetFollowing()
+	c.greet()
 	requests, _ := c.TakeRequests(nil)
 	return c, string(requests)
 }
@@ -65,7 +65,7 @@ func TestTheCursorOfACallerServesOnlyResultsAndOnlyForAWhile(t *testing.T) {
 func (s *script) read(line string) talk {
 	c := talk{s.Open(), s}
 	c.say(line)
-	c.greetFollowing()
+	c.greet()
 	return c
 }
 

@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -50,7 +51,40 @@ func answerAs(m *proxy.Members, clusters string) {
 		if clusters[i] == '-' {
 			m.Failed(address, "connection refused")
 		} else {
-			m.Answered(address, resp.Value{Elems: []resp.Value{{Str: []byte("cluster_id")}, {Str: []byte{clusters[i]}}}})
+			m.Answered(address, fields("cluster_id", clusters[i:i+1], "feature_level", "0.7", "supported_level", "0.7", "ready", "yes"))
 		}
+	}
+}
+
+func fields(words ...string) (v resp.Value) {
+	for _, word := range words {
+		v.Elems = append(v.Elems, resp.Value{Str: []byte(word)})
+	}
+	return v
+}
+
+func TestAGroupBelowTheFloorGetsNoCommandUntilItsUpgradeEnds(t *testing.T) {
+	for want, said := range map[string][]string{
+		"a release before 0.7: use the proxy of its release": {"feature_level", "0.6", "supported_level", "0.6", "ready", "yes"},
+		"a release before 0.7":                               {"feature_level", "0.5"},
+		"level 0.6, and the proxy needs 0.7: run diskvctl":   {"feature_level", "0.6", "supported_level", "0.7", "ready", "yes"},
+		"is not ready": {"feature_level", "0.1", "supported_level", "0.7", "ready", "no"},
+	} {
+		said = append(said, "cluster_id", "1")
+		s := &script{tb: t, Proxy: proxy.New(proxy.Options{Members: []string{"a"}, Catalog: catalog{}, Name: "p"})}
+		c := talk{s.Open(), s}
+		c.say("GET k")
+		for range 10 {
+			s.pass(proxy.ProbeInterval)
+			s.Members().Answered("a", fields(said...))
+		}
+		c.answer("")
+		require.Contains(t, s.Members().Trouble(), want)
+
+		s.states = map[string]string{"a": "yes"}
+		s.pass(time.Second)
+		c.answer("DISKV.RELAY p-1", push(said...)) // a load balancer has chosen another member
+		c.greet()
+		c.answer("GET k")
 	}
 }

@@ -12,10 +12,9 @@ import (
 
 // following is the part of a link for that.
 type following struct {
-	possible bool   // the member knows the prefix
-	resumes  bool   // it will replay, so the messages before its first position would come twice
-	marked   bool   // that position has come, and a mark follows each message
-	held     []byte // the copies of the next message
+	resumes bool   // the member will replay, so the messages before its first position would come twice
+	marked  bool   // that position has come, and a mark follows each message
+	held    []byte // the copies of the next message
 
 	replayed    bool          // that message has come with its age
 	publishedBy time.Duration // see [dates.ofReplayed]
@@ -24,8 +23,8 @@ type following struct {
 // resubscribe appends the commands that begin the subscriptions again. The last one asks for the replay.
 func (c *Conn) resubscribe() {
 	l := &c.link
-	l.following.resumes = l.following.possible && len(c.cursor) > 0 && c.state.subscriptions() > 0
-	last := relay.Prefix{Follows: l.following.possible, Cursor: c.cursor.Append(nil)}
+	l.following.resumes = len(c.cursor) > 0 && c.state.subscriptions() > 0
+	last := relay.Prefix{Follows: true, Cursor: c.cursor.Append(nil)}
 	l.requests = c.state.appendSubscriptions(l.requests, &last)
 }
 

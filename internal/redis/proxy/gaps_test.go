@@ -21,7 +21,7 @@ func TestTheGapOfASubscriberIsCountedOnce(t *testing.T) {
 		subscriber, publisher := talk{s.Open(), s}, talk{s.Open(), s}
 		subscriber.say("SUBSCRIBE news")
 		subscriber.greet()
-		subscriber.answer("SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1")
+		subscriber.answer("DISKV.FOLLOW  SUBSCRIBE news", "*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1")
 		subscriber.hears(".*")
 		publisher.say("PUBLISH news m")
 		publisher.greet()
@@ -31,7 +31,7 @@ func TestTheGapOfASubscriberIsCountedOnce(t *testing.T) {
 		subscriber.cut()
 		require.False(t, subscriber.Closed(), "it could not connect again")
 		subscriber.greet()
-		subscriber.answer("subscribe news", push("subscribe", "news", "1"))
+		subscriber.answer("DISKV.FOLLOW  subscribe news", push("subscribe", "news", "1"))
 		require.Equal(t, closes, subscriber.Closed())
 		publisher.hears("-UNKNOWNRESULT .*")
 		require.False(t, publisher.Closed())
@@ -54,16 +54,11 @@ func position(latest, missed uint64) string {
 	return string(resume.Position{{Latest: numbered(latest), Missed: numbered(missed).Seq}}.AppendFrame(nil))
 }
 
-// greetFollowing greets as a member that resumes subscribers.
-func (c talk) greetFollowing() {
-	c.answer("DISKV.RELAY p-.*", push("cluster_id", "1", "supported_level", "0.7"))
-}
-
 // follower returns a subscriber whose cursor is at message 1.
 func (s *script) follower(channel string) talk {
 	c := talk{s.Open(), s}
 	c.say("SUBSCRIBE " + channel)
-	c.greetFollowing()
+	c.greet()
 	c.answer("DISKV.FOLLOW  SUBSCRIBE "+channel, position(1, 1), push("subscribe", channel, "1"))
 	c.hears(".*")
 	return c
@@ -78,7 +73,7 @@ func TestAMessagePassesWholeAndOnce(t *testing.T) {
 	c.answer("", copies("2"), mark(2), push("message", "c", "3"))
 	c.hears(`[^3]*3 [^3]* 2 .* 2`)
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", copies("early"), position(0, 0), copies("2"), mark(2), copies("3"), mark(3), push("subscribe", "c", "1"))
 	c.hears(`\*3 \$7 message \$1 c \$1 3 \*4 \$8 pmessage \$1 \* \$1 c \$1 3`)
 	require.Zero(t, s.Status().Gaps)
@@ -125,7 +120,7 @@ func TestEachMemberIsAskedForMissedMessages(t *testing.T) {
 			s.pass(proxy.ProbeInterval)
 			_, address := c.Link()
 			require.Equal(t, reply[0], address)
-			c.greetFollowing()
+			c.greet()
 			c.answer("(?s)DISKV.FOLLOW .+ subscribe c", reply[1], push("subscribe", "c", "1"))
 		}
 		c.hears([]string{".* 2", ""}[gaps])
@@ -145,7 +140,7 @@ func TestAReplayLeavesNoHoleBehindALateMessage(t *testing.T) {
 	c.answer("", push("message", "c", "2"), mark(2))
 	c.hears(".* 2")
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(1, 1), aged(time.Second, 3, push("message", "c", "3")), push("subscribe", "c", "1"))
 	c.hears(".* 3")
 }
@@ -159,7 +154,7 @@ func TestAReplayBringsNoMessageFromBeforeTheSubscription(t *testing.T) {
 	c.answer("PSUBSCRIBE .", push("psubscribe", "*", "2"))
 	c.hears(".*")
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	c.answer("(?s).*DISKV.FOLLOW .+ psubscribe .", push("subscribe", "c", "1"), position(1, 1),
 		aged(3*time.Second, 2, push("message", "c", "before"), push("pmessage", "*", "c", "before")),
 		aged(time.Second, 3, push("message", "c", "between"), push("pmessage", "*", "c", "between")),
@@ -175,7 +170,7 @@ func TestAGapBehindAnInterruptedReplayCountsToo(t *testing.T) {
 	for _, n := range []uint64{3, 5} {
 		c.cut()
 		s.pass(time.Second)
-		c.greetFollowing()
+		c.greet()
 		c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(n-1, n-1), aged(0, n, push("message", "c", "m")))
 		c.hears(".* m")
 	}
@@ -194,7 +189,7 @@ func TestALongAbsenceClosesASubscriberWhenAMemberAnswersAgain(t *testing.T) {
 	s.setAll("yes")
 	s.pass(time.Second)
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	c.answer("(?s)DISKV.FOLLOW .+ subscribe c", position(4, 1), push("message", "c", "behind the gap"), mark(5), push("subscribe", "c", "1"))
 	c.hears("")
 	require.True(t, c.Closed())
@@ -204,7 +199,7 @@ func TestTheTimeOfItsSubscriptionsIsNoAbsence(t *testing.T) {
 	s := newScript(t)
 	c := s.follower("c")
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	c.answer("(?s)DISKV.FOLLOW .+ subscribe c")
 	s.pass(2 * resume.KeepTime)
 	c.answer("", position(1, 1), push("subscribe", "c", "1"))
@@ -241,7 +236,7 @@ func TestASubscriberRepeatsManyChannelsInFewCommands(t *testing.T) {
 	c.answer("SUBSCRIBE .*", confirmations...)
 	c.hears(".*")
 	c.cut()
-	c.greetFollowing()
+	c.greet()
 	s.settle()
 	requests, _ := c.TakeRequests(nil)
 	require.Less(t, bytes.Count(requests, []byte("subscribe")), 10)
@@ -273,33 +268,16 @@ func TestAMessageIsRepeatedOnlyWhileItsSubscribersKnowIt(t *testing.T) {
 		s.pass(proxy.ProbeInterval)
 		c := talk{s.Open(), s}
 		c.say("PUBLISH news m")
-		c.greetFollowing()
+		c.greet()
 		c.answer("(?s)DISKV.AWAITED .+ PUBLISH news m", "-UNKNOWNRESULT no majority")
 		s.pass(away)
 		c.cut()
-		c.greetFollowing()
+		c.greet()
 		if reply == ":1" {
 			c.answer("(?s)DISKV.AWAITED .+ PUBLISH news m", ":1")
 		}
 		c.hears(reply)
 		require.False(t, c.Closed())
-	}
-}
-
-func TestAPublisherWhoseLinkEndsWithItsPatienceStaysOpen(t *testing.T) {
-	for delay := time.Duration(0); delay < 2*time.Second; delay += proxy.ProbeInterval {
-		s := newScript(t)
-		c := talk{s.Open(), s}
-		s.setAll("no")
-		c.say("PUBLISH news m")
-		s.pass(delay)
-		c.answer("DISKV.RELAY .*", "-ERR unknown command") // the link to a member of release 0.5 has a timeout
-		c.answer("PUBLISH news m")
-		s.pass(proxy.DefaultPatience + time.Second)
-		reply := string(c.TakeOutput(nil))
-		c.Wrote(len(reply))
-		require.Contains(t, reply, "-UNKNOWNRESULT", "after %s", delay)
-		require.Equal(t, !strings.Contains(reply, "the message may"), c.Closed(), "after %s: %q", delay, reply)
 	}
 }
 

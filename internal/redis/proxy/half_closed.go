@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 )
 
 // A client may close its sending side and read on, as nc -N does. As with Redis, its commands run up to the first one that has to wait.
@@ -24,13 +23,12 @@ func (c *Conn) HungUp() {
 	}
 }
 
-// hasWaited reports whether the first command is known to wait, or must be taken to, because its job could not return.
+// hasWaited reports whether the first command is known to wait.
 func (c *Conn) hasWaited(cmd *command) bool {
 	if cmd.awaitsReplicas() {
 		return c.sent > 0 && c.now-cmd.begunAt >= leastWait
 	}
-	level := c.members.Level()
-	return cmd.wait != nil && cmd.wait.ticket != 0 || level != 0 && level < release.Revocations
+	return cmd.wait != nil && cmd.wait.ticket != 0
 }
 
 // abandonsWait reports whether the application has left the first command, which is one that may wait.

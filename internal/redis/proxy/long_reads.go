@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 )
 
 // A read between two writes has a number, and so runs in the log. If it takes long there, the store sends it back with
@@ -31,7 +30,7 @@ var replyLongRead = resp.AppendError(nil, relay.LongRead)
 // resumes returns whether the next command gets [relay.Prefix.Resumes], and notes that.
 func (c *Conn) resumes() bool {
 	r := &c.link.resumption
-	if r.resumed || !c.link.relays || r.most == 0 && c.members.Level() < release.BoundedLoggedReads {
+	if r.resumed {
 		return false
 	}
 	r.resumed = true

@@ -19,15 +19,16 @@ func TestARoundIsRevokedFromItsEnd(t *testing.T) {
 	c.greet()
 	c.answer("GET k", "$-1")
 	c.seed("1")
-	c.answer("DISKV.OP ~1~1 1 INCR k; DISKV.OP ~1~2 1 GET k; DISKV.OP ~1~3 1 INCR k; DISKV.OP ~1~4 1 GET k; DISKV.OP.FRESH ~1~5 1 INCR k; DBSIZE", ":1")
+	op := "DISKV.OP ~1~1 " + first
+	c.answer(op+"0 INCR k; "+op+"1 GET k; "+op+"2 INCR k; "+op+"3 GET k; DISKV.OP.FRESH ~1~1 "+first+"4 INCR k; DBSIZE", ":1")
 	c.cut()
 	c.greet()
-	c.answer("DISKV.OP ~1~5 1 DISKV.REVOKE; DISKV.OP ~1~4 1 DISKV.REVOKE; DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", ":0", "$7\r\n$1\r\n2\r\n\r\n")
+	c.answer(op+"4 DISKV.REVOKE; "+op+"3 DISKV.REVOKE; "+op+"2 DISKV.REVOKE; "+op+"1 DISKV.REVOKE", ":0", "$7\r\n$1\r\n2\r\n\r\n")
 	c.cut()
 	c.greet()
-	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", "$4\r\n:2\r\n\r\n", "$7\r\n$1\r\n1\r\n\r\n")
+	c.answer(op+"2 DISKV.REVOKE; "+op+"1 DISKV.REVOKE", "$4\r\n:2\r\n\r\n", "$7\r\n$1\r\n1\r\n\r\n")
 	c.answer("GET k", "$1\r\n2")
-	c.answer("DISKV.OP.FRESH ~1~. 2 INCR k; DBSIZE", ":3", ":1")
+	c.answer("DISKV.OP.FRESH ~1~2 1 INCR k; DBSIZE", ":3", ":1")
 	c.hears(`\$-1 :1 \$1 1 :2 \$1 2 :3 :1`)
 }
 
@@ -86,62 +87,6 @@ func TestARevocationOutlastsAFullDisk(t *testing.T) {
 		s.pass(proxy.ProbeInterval)
 	}
 	c.hears(":1")
-}
-
-func TestAMemberOfReleaseFiveGetsNoNumbers(t *testing.T) {
-	s := newScript(t)
-	c := talk{s.Open(), s}
-	c.say("AUTH secret", "GET k")
-	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
-	c.answer("AUTH secret", "+OK")
-	c.answer("GET k")
-	c.cut()
-	c.say("MULTI", "INCR k")
-	c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
-	c.answer("AUTH secret", "+OK")
-	c.answer("GET k; MULTI; INCR k", "$-1")
-	c.cut()
-	c.hears(`\+OK \$-1 -UNKNOWNRESULT .* -UNKNOWNRESULT .*`)
-}
-
-func TestAWriteWithoutANumberGetsAMomentAtAStoppingMember(t *testing.T) {
-	for reply, want := range map[string]string{":1": ":1", "": "-UNKNOWNRESULT .*"} {
-		s := newScript(t)
-		c := talk{s.Open(), s}
-		c.say("INCR k")
-		c.answer("DISKV.RELAY p-.*", "-ERR unknown command")
-		c.answer("INCR k")
-		c.say("INCR k")
-		_, first := c.Link()
-		s.states[first] = "no"
-		for s.Members().Current() == first {
-			s.pass(proxy.ProbeInterval)
-		}
-		c.hears("")
-		if reply == "" {
-			s.pass(time.Second)
-		} else {
-			c.answer("", reply)
-		}
-		c.hears(want)
-		_, next := c.Link()
-		require.NotEqual(t, first, next, "no further round goes to that member")
-	}
-}
-
-func TestASilentLinkToReleaseFiveTimesOut(t *testing.T) {
-	for line, want := range map[string]string{"INCR k": "-UNKNOWNRESULT .*passes no bytes", "BLPOP q 0": "", "WAIT 1 0": ""} {
-		s := newScript(t)
-		c := talk{s.Open(), s}
-		c.say(line)
-		c.answer("DISKV.RELAY p-1", "-NOAUTH Authentication required.")
-		c.answer(line)
-		s.now += time.Hour // a pause of the proxy
-		s.pass(proxy.DefaultPatience - 2*time.Second)
-		c.hears("")
-		s.pass(4 * time.Second)
-		c.hears(want)
-	}
 }
 
 // receipts requires the next message with receipts, and answers it.
@@ -212,17 +157,17 @@ func TestAWriteWithoutSpaceHasIdleSessionsAcknowledgedAgain(t *testing.T) {
 	c.say("INCR a", "INCR b")
 	c.greet()
 	c.seed("1")
-	c.answer(".* ~1~1 1 INCR a; .* ~1~2 1 INCR b", "+"+strings.Repeat("x", 100), ":1")
+	c.answer(".* ~1~1 "+first+"0 INCR a; .* ~1~1 "+first+"1 INCR b", "+"+strings.Repeat("x", 100), ":1")
 	s.pass(2 * time.Second)
-	s.receipts("DISKV.RELAY ACK ~1~1:1")
+	s.receipts("DISKV.RELAY ACK ~1~1:" + first + "1")
 	require.Zero(t, s.Status().Receipts)
 
 	c.say("INCR c")
-	c.answer("DISKV.OP.FRESH ~1~2 2 INCR c", "-"+relay.CannotHold)
+	c.answer("DISKV.OP.FRESH ~1~2 1 INCR c", "-"+relay.CannotHold)
 	s.pass(time.Second)
 	c.greet()
 	c.answer("DISKV.OP .* DISKV.REVOKE", ":0")
-	s.receipts("DISKV.RELAY ACK ~1~1:1")
+	s.receipts("DISKV.RELAY ACK ~1~1:" + first + "1")
 }
 
 func TestAProxyLeavesALowDiskForAMemberWithSpace(t *testing.T) {
@@ -277,7 +222,7 @@ func TestAfterARefusalForMemoryNoReadGoesThroughTheLog(t *testing.T) {
 	c.say("INCR k", "GET k", "INCR k", "GET k", "INCR k", "GET k", "INCR k")
 	c.answer("DISKV.OP.FRESH ~1~. . INCR k; GET k", full, ":0")
 	c.answer("DISKV.OP.FRESH ~1~. . INCR k; GET k", ":1", ":1")
-	c.answer("DISKV.OP ~1~. . INCR k; DISKV.OP ~1~. . GET k; DISKV.OP.FRESH ~1~. . INCR k", ":2", ":2", ":3")
+	c.answer(`DISKV.OP ~1~. \d+ INCR k; DISKV.OP ~1~. \d+ GET k; DISKV.OP.FRESH ~1~. \d+ INCR k`, ":2", ":2", ":3")
 }
 
 func TestAMemberThatAlwaysRefusesEndsThePatience(t *testing.T) {
@@ -311,7 +256,7 @@ func TestAnUnknownCommandIsRepeatedUnlessItsMemberIsNewer(t *testing.T) {
 	c.greet()
 	c.answer("NEW")
 	c.cut()
-	c.answer("DISKV.RELAY p-1", string(resp.AppendStrings(resp.AppendArray(nil, 4), "cluster_id", "1", "supported_level", "99.0")))
+	c.answer("DISKV.RELAY p-1", string(resp.AppendStrings(resp.AppendArray(nil, 6), "cluster_id", "1", "feature_level", "0.8", "supported_level", "99.0")))
 	c.answer("NEW")
 	c.cut()
 	c.hears("-UNKNOWNRESULT .*")

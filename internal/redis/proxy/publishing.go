@@ -15,7 +15,7 @@ import (
 var errMessageUnknown = resp.AppendError(nil, verdict.UnknownResult+" the message may have been published: its member has failed before the reply, "+
 	"and the proxy can repeat a message only for 30 s, from feature level 0.8")
 
-// turnOf numbers a new message, and returns the turn of the message. That is zero for a member that would not understand it.
+// turnOf numbers a new message, and returns the turn of the message.
 func (c *Conn) turnOf(cmd *command) resume.Turn {
 	if c.turn.Publisher == 0 {
 		name := fnv.New64a()
@@ -29,9 +29,6 @@ func (c *Conn) turnOf(cmd *command) resume.Turn {
 		cmd.turn = c.turn.Number
 		cmd.numberedAt = c.now
 		cmd.repeatable = c.knowsCopies()
-	}
-	if !c.link.following.possible {
-		return resume.Turn{}
 	}
 	return resume.Turn{Publisher: c.turn.Publisher, Number: cmd.turn, Unanswered: c.turn.Unanswered}
 }

@@ -25,10 +25,10 @@ func seeded(t *testing.T, pipeline string) talk {
 
 func TestALongReadBeginsTheNextRoundOnTheSameLink(t *testing.T) {
 	c := seeded(t, "INCR a, GET k, PUBLISH c m, MULTI, INCR k, EXEC")
-	c.answer("DISKV.OP ~1~1 1 INCR a; DISKV.OP ~1~2 1 GET k; PUBLISH c m; MULTI; INCR k; DISKV.OP.FRESH ~1~3 1 EXEC",
+	c.answer("DISKV.OP ~1~1 "+first+"0 INCR a; DISKV.OP ~1~1 "+first+"1 GET k; PUBLISH c m; MULTI; INCR k; DISKV.OP.FRESH ~1~1 "+first+"2 EXEC",
 		":1", longRead, longRead, "+OK", "+QUEUED", longRead)
 	c.answer("DISKV.RESUME GET k; PUBLISH c m; MULTI; INCR k", "$1\r\nv", ":2", "+OK", "+QUEUED")
-	c.answer("DISKV.OP.FRESH ~1~. 2 EXEC", "*1\r\n:3")
+	c.answer("DISKV.OP.FRESH ~1~2 1 EXEC", "*1\r\n:3")
 	c.hears(`:1 \$1 v :2 \+OK \+QUEUED \*1 :3`)
 }
 
@@ -43,9 +43,9 @@ func TestALongReadBeforeASettingNeedsANewLink(t *testing.T) {
 	c := seeded(t, "INCR a, GET k, INCR k, PUBLISH c m, SELECT 1")
 	c.answer(".*; SELECT 1", ":1", longRead)
 	c.greet()
-	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE", ":0", ":0")
+	c.answer("DISKV.OP ~1~1 "+first+"2 DISKV.REVOKE; DISKV.OP ~1~1 "+first+"1 DISKV.REVOKE", ":0", ":0")
 	c.answer("GET k", "$1\r\nv")
-	c.answer("DISKV.OP.FRESH ~1~. 2 INCR k; PUBLISH c m; SELECT 1", ":2", ":5", "+OK")
+	c.answer("DISKV.OP.FRESH ~1~2 1 INCR k; PUBLISH c m; SELECT 1", ":2", ":5", "+OK")
 	c.hears(`:1 \$1 v :2 :5 \+OK`)
 }
 
@@ -53,7 +53,7 @@ func TestAWriteThatRunsBehindALongReadIsSettled(t *testing.T) {
 	c := seeded(t, "INCR a, GET k, INCR b")
 	c.answer(".*INCR b", ":1", longRead, "-UNKNOWNRESULT open")
 	c.greet()
-	c.answer("DISKV.OP ~1~3 1 DISKV.REVOKE; DISKV.OP ~1~2 1 DISKV.REVOKE")
+	c.answer("DISKV.OP ~1~1 " + first + "2 DISKV.REVOKE; DISKV.OP ~1~1 " + first + "1 DISKV.REVOKE")
 }
 
 func TestNoLaterRoundChangesTheKeyOfAFailedRead(t *testing.T) {
@@ -93,7 +93,7 @@ func TestAReadThatAFailoverHasLostStopsTheWritesThatRunAgain(t *testing.T) {
 	c.answer(".*INCR k", ":1")
 	c.cut()
 	c.greet()
-	c.answer("(DISKV.OP ~1~. 1 DISKV.REVOKE;? ?){3}", ":0", "$4\r\n:1\r\n\r\n", "-REPLYNOTKEPT gone")
+	c.answer("(DISKV.OP ~1~1 "+first+". DISKV.REVOKE;? ?){3}", ":0", "$4\r\n:1\r\n\r\n", "-REPLYNOTKEPT gone")
 	c.answer("")
 	c.hears(":1 -REPLYNOTKEPT .* :1 " + unread)
 }
@@ -102,7 +102,7 @@ func TestTheHeldReplyOfAReadIsAcknowledged(t *testing.T) {
 	c := seeded(t, "INCR a, GET k, INCR k")
 	c.answer(".*INCR k", ":1", "$5000\r\n"+strings.Repeat("v", 5000), ":2")
 	receipts, due := c.s.TakeReceipts()
-	if !due || c.s.show(receipts.Args) != "DISKV.RELAY ACK ~1~2:1" {
+	if !due || c.s.show(receipts.Args) != "DISKV.RELAY ACK ~1~1:"+first+"2" {
 		t.Fatalf("the proxy sends %q", receipts.Args)
 	}
 }
@@ -111,7 +111,8 @@ func TestAWriteThatMayHaveRunBehindAFailedReadIsNotCalledUnexecuted(t *testing.T
 	s := newScript(t)
 	c := talk{s.Open(), s}
 	c.say("INCR a", "GET k", "INCR k")
-	c.answer("DISKV.RELAY p-.*", "-ERR unknown command 'DISKV.RELAY'") // an old member, so the writes get no numbers
+	c.greet()
+	c.answer("DISKV.SESSION", "-NOPERM") // so the writes get no numbers
 	c.answer("INCR a; GET k; INCR k", ":1", "-OOM too large")
 	c.cut()
 	c.hears(":1 -OOM too large -UNKNOWNRESULT .*")

@@ -162,7 +162,7 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 		return
 	}
 	endsRelay := isError(reply) && (cmd.vital || cmd.verb == multi && !c.state.tx.open)
-	if endsRelay && c.link.relays {
+	if endsRelay {
 		c.withdrawRest(refusesLogin(reply))
 	}
 	if relay.Code(reply) == "NOAUTH" {
@@ -170,7 +170,7 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	}
 	c.link.failures = 0
 	c.answer(c.replyFor(cmd, reply))
-	if (interrupts || endsRelay) && c.link.relays { // the member executes nothing more
+	if interrupts || endsRelay { // the member executes nothing more
 		c.breakLink(errorText(reply))
 	}
 }

@@ -47,7 +47,7 @@ type script struct {
 	sessions []string
 	disks    map[string]string
 	unheard  map[string]string // by each member
-	level    string            // in the answers to probes; empty: 0.6
+	level    string            // in the answers to probes; empty: 0.7
 }
 
 func newScript(tb testing.TB) *script {
@@ -59,7 +59,7 @@ func newScript(tb testing.TB) *script {
 }
 
 func identity(ready string) []byte {
-	return resp.AppendStrings(resp.AppendArray(nil, 6), "cluster_id", "1", "feature_level", "0.6", "ready", ready)
+	return resp.AppendStrings(resp.AppendArray(nil, 8), "cluster_id", "1", "feature_level", "0.7", "supported_level", "0.7", "ready", ready)
 }
 
 // pass lets time pass, with its probes.
@@ -117,13 +117,33 @@ func (c talk) answer(requests string, replies ...string) {
 		if err != nil {
 			break
 		}
-		lines = append(lines, c.s.show(args))
+		lines = append(lines, c.s.show(c.omitRoutine(args, requests)))
 	}
 	require.Regexp(c.s.tb, "^"+requests+"$", strings.Join(lines, "; "))
 	number, _ := c.Link()
 	for _, reply := range replies {
 		c.ReceiveLink(number, []byte(strings.TrimSuffix(reply, "\r\n")+"\r\n"))
 	}
+}
+
+// omitRoutine removes the turn of a message, and the first DISKV.RESUME of a link, unless the expected requests name them.
+func (c talk) omitRoutine(args [][]byte, requests string) [][]byte {
+	name := string(args[0])
+	named := strings.Contains(requests, name)
+	switch name {
+	case "DISKV.AWAITED":
+		if !named {
+			return args[2:]
+		}
+	case "DISKV.RESUME":
+		link, _ := c.Link()
+		first := c.Driver != link
+		c.Driver = link
+		if first && !named {
+			return args[1:]
+		}
+	}
+	return args
 }
 
 var sessionID = regexp.MustCompile(`[0-9a-f]{32}`)

@@ -11,8 +11,8 @@ import (
 	"diskv/internal/redis/relay"
 )
 
-// The group keeps the reply to the last operation of each session, and only for the session's user. From level 0.7 it keeps those of a
-// whole round, whose operations then share a session. Otherwise each has its own. Sessions belong to the proxy and a user, not to a
+// The group keeps the reply to the last operation of each session, and only for the session's user. It also keeps those of a
+// whole round whose operations share a session. Sessions belong to the proxy and a user, not to a
 // connection, so short and idle connections cost the group nothing.
 
 const (

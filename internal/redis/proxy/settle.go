@@ -20,7 +20,7 @@ import (
 const maxSettling = 20 * time.Minute
 
 var errNotKept = resp.AppendError(nil, verdict.ReplyNotKept+" the command was executed once, but its member failed, and the group no longer has the reply: "+
-	"it keeps a reply for at least a minute, but below feature level 0.7 that of a read only up to 64 KiB while it has space")
+	"it keeps a reply for at least a minute")
 
 // sendRevocations appends the revocations to the requests, and returns their number.
 func (c *Conn) sendRevocations() (replies int) {

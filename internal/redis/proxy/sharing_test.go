@@ -7,29 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/relay"
 )
 
 // first and second begin the numbers of the first two rounds of a shared session.
 const first, second = "100000000000", "100000000100"
-
-func (s *script) raiseLevel() {
-	s.level = "0.7"
-	s.pass(proxy.ProbeInterval)
-}
-
-// sharing is seeded at the level at which the operations of a round share a session.
-func sharing(t *testing.T, pipeline string) talk {
-	t.Helper()
-	s := newScript(t)
-	s.raiseLevel()
-	c := talk{s.Open(), s}
-	c.say(strings.Split(pipeline, ", ")...)
-	c.greet()
-	c.seed("1")
-	return c
-}
 
 func (s *script) requireReceipts(want string) {
 	s.tb.Helper()
@@ -37,27 +19,22 @@ func (s *script) requireReceipts(want string) {
 	require.Equal(s.tb, want, s.show(m.Args))
 }
 
-func TestARoundSharesASessionOnceTheLevelHasRisen(t *testing.T) {
+func TestARoundSharesASession(t *testing.T) {
 	c := seeded(t, "INCR a, INCR b")
-	c.answer("DISKV.OP ~1~1 1 INCR a; DISKV.OP.FRESH ~1~2 1 INCR b")
-	c.s.raiseLevel()
-	c.cut()
-	c.greet()
-	c.answer("DISKV.OP ~1~2 1 DISKV.REVOKE; DISKV.OP ~1~1 1 DISKV.REVOKE", ":0", ":0")
-	c.answer("DISKV.RESUME DISKV.OP ~1~3 "+first+"0 INCR a; DISKV.OP.FRESH ~1~3 "+first+"1 INCR b", ":1", ":1")
+	c.answer("DISKV.RESUME DISKV.OP ~1~1 "+first+"0 INCR a; DISKV.OP.FRESH ~1~1 "+first+"1 INCR b", ":1", ":1")
 	c.say("INCR a", "GET a", "INCR a", "INCR a")
-	c.answer("DISKV.OP ~1~3 "+second+"0 INCR a; DISKV.OP ~1~3 "+second+"1 GET a; DISKV.OP ~1~3 "+second+"2 INCR a; DISKV.OP.FRESH ~1~3 "+second+"3 INCR a", ":2")
+	c.answer("DISKV.OP ~1~1 "+second+"0 INCR a; DISKV.OP ~1~1 "+second+"1 GET a; DISKV.OP ~1~1 "+second+"2 INCR a; DISKV.OP.FRESH ~1~1 "+second+"3 INCR a", ":2")
 	c.cut()
 	c.greet()
-	c.answer("DISKV.OP ~1~3 "+second+"3 DISKV.REVOKE; DISKV.OP ~1~3 "+second+"2 DISKV.REVOKE; DISKV.OP ~1~3 "+second+"1 DISKV.REVOKE",
+	c.answer("DISKV.OP ~1~1 "+second+"3 DISKV.REVOKE; DISKV.OP ~1~1 "+second+"2 DISKV.REVOKE; DISKV.OP ~1~1 "+second+"1 DISKV.REVOKE",
 		":0", "$4\r\n:3\r\n\r\n", "$7\r\n$1\r\n2\r\n\r\n")
-	c.answer("DISKV.RESUME DISKV.OP.FRESH ~1~[12] 2 INCR a", ":4")
+	c.answer("DISKV.RESUME DISKV.OP.FRESH ~1~2 1 INCR a", ":4")
 	c.hears(`:1 :1 :2 \$1 2 :3 :4`)
 	require.Zero(t, c.s.Status().Sessions)
 }
 
 func TestASharedSessionWaitsForItsLastReply(t *testing.T) {
-	c := sharing(t, "INCR a, INCR a")
+	c := seeded(t, "INCR a, INCR a")
 	c.answer(".* ~1~1 .*", "+"+strings.Repeat("v", 5000))
 	c.s.pass(16 * time.Second)
 	c.s.requireReceipts("DISKV.RELAY RENEW ~1~1:" + first + "1")
@@ -73,13 +50,13 @@ func TestASharedSessionWaitsForItsLastReply(t *testing.T) {
 }
 
 func TestAPopPartsTheSessionsOfARound(t *testing.T) {
-	c := sharing(t, "INCR a, INCR a, LPOP q, INCR a, INCR a")
+	c := seeded(t, "INCR a, INCR a, LPOP q, INCR a, INCR a")
 	c.answer("DISKV.RESUME DISKV.OP ~1~1 " + first + "0 INCR a; DISKV.OP ~1~1 " + first + "1 INCR a; DISKV.OP ~1~2 1 LPOP q; " +
 		"DISKV.OP ~1~3 " + first + "0 INCR a; DISKV.OP.FRESH ~1~3 " + first + "1 INCR a")
 }
 
 func TestARoundWithoutSpaceFallsBackToSingleSessions(t *testing.T) {
-	c := sharing(t, "INCR a, INCR b")
+	c := seeded(t, "INCR a, INCR b")
 	c.answer(".* ~1~1 .*", "-"+relay.CannotHold)
 	c.greet()
 	c.answer(".*REVOKE", ":0", ":0")
@@ -89,7 +66,7 @@ func TestARoundWithoutSpaceFallsBackToSingleSessions(t *testing.T) {
 
 func TestOnlyALongRoundOfSmallRepliesGetsAReceipt(t *testing.T) {
 	for writes, want := range map[int]string{16: "", 17: "DISKV.RELAY ACK ~1~1:1000000000016"} {
-		c := sharing(t, "INCR a"+strings.Repeat(", INCR a", writes-1))
+		c := seeded(t, "INCR a"+strings.Repeat(", INCR a", writes-1))
 		c.answer(".*", strings.Repeat(":1\r\n", writes))
 		c.s.pass(2 * time.Second)
 		c.s.requireReceipts(want)
@@ -97,7 +74,7 @@ func TestOnlyALongRoundOfSmallRepliesGetsAReceipt(t *testing.T) {
 }
 
 func TestTheReceiptOfAStoppingProxyMayOvertakeItsRevocations(t *testing.T) {
-	c := sharing(t, "INCR a, INCR a, LPOP q")
+	c := seeded(t, "INCR a, INCR a, LPOP q")
 	c.answer(".*LPOP q")
 	c.s.Abort()
 	c.greet()

@@ -12,16 +12,12 @@ import (
 // command may take any time and a subscriber may hear nothing for days. So the proxy asks the member about each quiet link, on another
 // connection. It replaces a link that has bytes on the way, and moves none of them. Behind a load balancer the question may reach
 // another member, which passes it on.
-//
-// A member of release 0.5 knows no such question. There only a timeout remains, for the commands that have one.
 
 const (
 	// checkInterval is the silence after which the proxy asks about a link, and the time between two such questions.
 	checkInterval = time.Second
 	// stuckChecks is the number of answers in a row that end a link. It counts answers and not time, so a pause of the proxy ends none.
 	stuckChecks = 3
-	// leastTimeout exceeds the time for which a member holds a command.
-	leastTimeout = 12 * time.Second
 )
 
 // silence is the knowledge about the traffic of one link.
@@ -56,7 +52,7 @@ func (s *silence) judge(t relay.Traffic) (broken bool) {
 
 // listens reports whether the connection expects bytes from a member that can answer a check.
 func (c *Conn) listens() bool {
-	return c.link.relays && (c.link.phase != serving || c.sent > 0 || c.pinned || c.state.tracking || c.state.subscriptions() > 0)
+	return c.link.works() && (c.link.phase != serving || c.sent > 0 || c.pinned || c.state.tracking || c.state.subscriptions() > 0)
 }
 
 // watchSilence puts a quiet connection into the line for a check.
@@ -65,38 +61,6 @@ func (c *Conn) watchSilence() {
 		c.quiet = true
 		c.unchecked = append(c.unchecked, c)
 	}
-}
-
-// watchTimeout ends a link to a member of release 0.5 whose reply is overdue, and returns whether it has. It counts its own calls
-// and not time, so a pause of the proxy ends none.
-func (c *Conn) watchTimeout() (ended bool) {
-	s := &c.link.silence
-	if c.link.relays || c.link.phase <= greeting || c.now < s.checkAt {
-		return false
-	}
-	s.checkAt = c.now + checkInterval
-	if s.paused || !c.expectsReply() {
-		s.stuck = 0
-		return false
-	}
-	s.stuck++
-	if time.Duration(s.stuck)*checkInterval < max(c.Patience, leastTimeout) {
-		return false
-	}
-	c.breakLink("the connection passes no bytes")
-	return true
-}
-
-// expectsReply reports whether the member has no reason to let the link wait.
-func (c *Conn) expectsReply() bool {
-	if c.sent == 0 {
-		return c.link.phase != serving
-	}
-	first := c.queue[0]
-	if w := first.wait; w != nil {
-		return w.ends != 0 && c.now >= w.ends
-	}
-	return !first.awaitsReplicas()
 }
 
 // Check asks a member about some links.

@@ -7,29 +7,18 @@ import (
 	"diskv/internal/redis/resp"
 )
 
-// A stopping proxy ends blocked commands, but the group may have executed one whose reply is on its way. Only a numbered pop can
-// return its job. Any other numbered command is revoked, as in a failover, and gets its reply if it has one. A command without
-// a number gets time for its reply. No blocking command begins meanwhile.
-// A job that a pop without a number takes in its last moment is lost.
+// A stopping proxy ends blocked commands, but the group may have executed one whose reply is on its way. Only a pop can
+// return its job. Any other command is revoked, as in a failover, and gets its reply if it has one. No blocking command begins meanwhile.
 //
 // The proxy also waits for a client that is behind with its replies. [Proxy.Drain] has the times, and [Proxy.Abort] ends the rest.
 // If the group is down then, the jobs of their pops are lost.
-
-// unnumberedGrace is that time. It outlasts a wait below level 0.6, whose end shows that it has taken nothing.
-const unnumberedGrace = maxUnnumberedWait + time.Second
 
 // refundedWaits are the blocking commands whose jobs a revocation returns.
 var refundedWaits = []string{"blpop", "brpop", "blmpop", "bzpopmin", "bzpopmax", "bzmpop"}
 
 // mayEndWait reports whether a stopping proxy may close the connection of a blocking command.
-func (s *shared) mayEndWait(cmd *command) bool {
-	switch {
-	case !cmd.write || !cmd.mayHaveRun():
-		return true
-	case cmd.session != nil:
-		return cmd.isBlockingPop()
-	}
-	return s.now >= s.lastPop
+func (c *command) mayEndWait() bool {
+	return !c.write || !c.mayHaveRun() || c.session != nil && c.isBlockingPop()
 }
 
 func (c *command) isBlockingPop() bool {

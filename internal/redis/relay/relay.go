@@ -70,13 +70,13 @@ const maxTicket = 1 << 62
 //
 //	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED turn|DISKV.VITAL] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
-	// Resumes ends the refusals after [LongRead]. From level 0.7 the first write of a relay has it too. That tells the member that the
-	// proxy understands this refusal, and acknowledges the replies to reads. One of release 0.6 does neither.
+	// Resumes ends the refusals after [LongRead]. The first write of a relay has it too. That tells the member that the
+	// proxy understands this refusal, and acknowledges the replies to reads.
 	Resumes bool
-	// Vital marks a SELECT on which later writes rely. It needs level 0.7, and excludes a wait and an operation.
+	// Vital marks a SELECT on which later writes rely. It excludes a wait and an operation.
 	Vital bool
 
-	// Follows makes a member of release 0.7 send marks and positions from this subscription on (package resume). It first replays
+	// Follows makes the member send marks and positions from this subscription on (package resume). It first replays
 	// the messages behind Cursor, for all subscriptions of the relay.
 	Follows bool
 	Cursor  []byte

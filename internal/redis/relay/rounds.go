@@ -1,6 +1,6 @@
 package relay
 
-// From level 0.7 the operations of a round can share one session. Their numbers say so: from [FirstShared] on, a number is a round
+// The operations of a round can share one session. Their numbers say so: from [FirstShared] on, a number is a round
 // and a place in it. So 1000000007002 is place 2 of round 1000000007. A session that counts single operations ends long before that.
 //
 // The session keeps the replies of its last round. As in any session, an operation uses up all lower numbers.

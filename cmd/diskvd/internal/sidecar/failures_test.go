@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/proxy"
-	"diskv/internal/release"
 	"diskv/internal/sys/certs"
 	"diskv/paxos"
 	"diskv/server"
@@ -373,32 +372,6 @@ func TestAConnectionOutlivesAllMembers(t *testing.T) {
 		r.AwaitMembers(func(m *paxos.Membership) bool { return !m.Voters.Has(0) })
 		a.check("EXEC; ACL WHOAMI", "*1 :1 $3 app")
 	}, inproc.Joinable)
-}
-
-func TestAnUpgradeBringsExactlyOnce(t *testing.T) {
-	scenario(t, 3, func(r *rig, _ *app) {
-		reader, writer := r.connect(), r.connect()
-		writer.check("INCR n", ":1")
-		reader.check("GET n", "$1 1")
-		r.loseReplies(writer, "INCR n", func() {
-			reader.send("GET n")
-			time.Sleep(100 * time.Millisecond)
-		})
-		reader.expect(1, "$1 2")
-		require.Regexp(r.t, "^-UNKNOWNRESULT .*\r\nEOF$", writer.read(2))
-		require.Contains(r.t, r.log.String(), "below feature level 0.6")
-
-		r.Upgrade(release.Revocations)
-		reader.check("GET n", "$1 2")
-		r.await("the level", func(s status) bool {
-			dial(r.t, r.Addrs[r.Leader()]).do("DISKV.UPGRADE FINISH")
-			return s.once
-		})
-		for _, g := range r.gates {
-			g.set(func() { g.cuts = []cut{{fromMember, 50}} })
-		}
-		reader.check(strings.Repeat("INCR m; ", 20)+"GET m", ":1 :2 :3 :4 :5 :6 :7 :8 :9 :10 :11 :12 :13 :14 :15 :16 :17 :18 :19 :20 $2 20")
-	}, inproc.Supporting(release.Fifth))
 }
 
 func TestAnotherClusterEndsAllConnections(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"net/http"
 
 	"diskv/internal/redis/proxy"
-	"diskv/internal/release"
 )
 
 // status describes the proxy and its member.
@@ -13,7 +12,6 @@ type status struct {
 	proxy.Status
 	draining bool
 	ready    bool
-	once     bool // the group's feature level allows exactly-once writes
 	moves    int64
 }
 
@@ -21,7 +19,7 @@ func (s *Server) status() status {
 	s.lock()
 	defer s.unlock()
 	m := s.core.Members()
-	return status{Status: s.core.Status(), draining: s.draining, ready: m.Ready(), once: m.Level() >= release.Revocations, moves: max(m.Moves-1, 0)}
+	return status{Status: s.core.Status(), draining: s.draining, ready: m.Ready(), moves: max(m.Moves-1, 0)}
 }
 
 // Handler serves /livez, /readyz and /metrics. None of them reveals an address or any data, so they need no login.
@@ -57,7 +55,7 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 		help       string
 	}{
 		{"ready", "gauge", flag[now.ready], "1 if the chosen member is ready."},
-		{"exactly_once", "gauge", flag[now.once], "1 if the group has feature level 0.6 or later."},
+		{"exactly_once", "gauge", 1, "Always 1: the proxy serves only groups that run each write once."},
 		{"connections", "gauge", int64(now.Open), "Open connections of the application."},
 		{"sessions", "gauge", int64(now.Sessions), "Numbered commands under way."},
 		{"buffer_bytes", "gauge", now.Buffers, "Memory of unanswered commands and unread replies."},

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
 )
@@ -40,33 +39,6 @@ func TestAStateThatIsRefusedOrOverLeavesTheProtection(t *testing.T) {
 		a.expect(1, ":2")
 		a.check("INCR n; ACL WHOAMI", ":3 $3 app")
 	})
-}
-
-func TestAPopThatWaitsDuringAnUpgradeGetsANumber(t *testing.T) {
-	virtual(t)
-	scenario(t, 3, func(r *rig, _ *app) {
-		r.Upgrade(release.Revocations)
-		worker := r.connect()
-		worker.check("INCR n", ":1")
-		worker.send("BLPOP q 0")
-		time.Sleep(5 * time.Second)
-		require.Zero(r.t, r.proxy.status().Sessions)
-		admin := dial(r.t, r.Addrs[0])
-		r.await("the level", func(s status) bool {
-			dial(r.t, r.Addrs[r.Leader()]).do("DISKV.UPGRADE FINISH")
-			return s.once
-		})
-		r.await("the number", func(s status) bool { return s.Sessions == 1 })
-		for _, g := range r.gates {
-			g.set(func() { g.mute = true })
-		}
-		admin.check("RPUSH q job", ":1")
-		time.Sleep(300 * time.Millisecond)
-		for _, g := range r.gates {
-			g.cutNow()
-		}
-		worker.expect(1, "*2 $1 q $3 job")
-	}, inproc.Supporting(release.Fifth))
 }
 
 func TestBlockedCommandsStallNoWrite(t *testing.T) {

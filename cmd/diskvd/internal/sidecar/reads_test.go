@@ -8,7 +8,6 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/settle"
-	"diskv/internal/release"
 	"diskv/tests/support/inproc"
 )
 
@@ -48,15 +47,6 @@ func TestAFailoverLosesNoListThatIsDeletedNext(t *testing.T) {
 			require.Equal(r.t, "+OK\r\n"+want+":1\r\n", a.read(3), elements)
 		}
 	})
-}
-
-func TestTheReplyToALargeReadIsNotHeldAtAnEarlierLevel(t *testing.T) {
-	scenario(t, 1, func(r *rig, _ *app) {
-		a := r.connect()
-		a.check("SETRANGE large 99999 x", ":100000")
-		r.loseReplies(a, "INCR n; GET large; INCR n", nothing)
-		require.Regexp(r.t, "^:1\r\n-REPLYNOTKEPT .*64 KiB.*\r\n:2\r\n$", a.read(3))
-	}, inproc.Supporting(release.Sixth))
 }
 
 func TestNoWriteBehindTheProxyDeletesADamagedValueUnread(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/proxy"
-	"diskv/internal/release"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
@@ -79,7 +78,6 @@ type shown struct {
 	member  string
 	cluster string
 	foreign []string
-	level   release.Level
 	trouble time.Duration // since when no member has been ready, or since the last warning
 	warned  bool
 	gaps    int64 // of [proxy.Counts]
@@ -240,14 +238,6 @@ func (s *Server) report(members *proxy.Members) {
 		return
 	}
 	s.shown.trouble, s.shown.warned = now, false
-	level := members.Level()
-	if level < release.Revocations && level != s.shown.level {
-		log.Warn("below feature level 0.6 only reads and idle connections survive a failover, and an unanswered write gets UNKNOWNRESULT; "+
-			"at a member of release 0.5, CLIENT KILL and timeout do not end an application's connection: upgrade the members, and run diskvctl upgrade finish", "feature_level", level.String())
-	} else if level != s.shown.level {
-		log.Info("writes run exactly once", "feature_level", level.String())
-	}
-	s.shown.level = level
 }
 
 func (s *Server) drain() {

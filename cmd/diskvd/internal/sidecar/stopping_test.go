@@ -8,8 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
-	"diskv/tests/support/inproc"
 )
 
 func TestAStoppingProxyDeliversTheJobsThatCannotReturn(t *testing.T) {
@@ -55,24 +53,6 @@ func TestAStoppingProxyLetsAWorkerRecordItsLastJob(t *testing.T) {
 		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
 		admin.check("LRANGE q 0 -1", "*1 $1 a")
 	})
-}
-
-func TestAStoppingProxyGivesAnUnprotectedPopTimeForItsReply(t *testing.T) {
-	scenario(t, 1, func(r *rig, admin *app) {
-		worker, idle := r.connect(), r.connect()
-		for queue, a := range map[string]*app{"q": worker, "empty": idle} {
-			a.send("BLPOP " + queue + " 0; BLPOP " + queue + " 0")
-		}
-		r.awaitBlocked(2)
-		r.stop()
-		time.Sleep(100 * time.Millisecond)
-		admin.check("RPUSH q a b", ":2")
-		worker.expect(2, "*2 $1 q $1 a EOF")
-		idle.expect(1, "EOF")
-		require.NoError(r.t, <-r.ended)
-		require.NotContains(r.t, r.log.String(), "--shutdown-timeout")
-		admin.check("LRANGE q 0 -1", "*1 $1 b")
-	}, inproc.Supporting(release.Fifth))
 }
 
 func TestAStoppingProxyWaitsForABusyWorkerToRead(t *testing.T) {

@@ -237,21 +237,6 @@ func TestAResumeNeedsThePresentRights(t *testing.T) {
 	})
 }
 
-func TestBelowTheLevelEachFailoverIsAGap(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		r := newRig(t, 3, inproc.Supporting(release.Sixth))
-		a := r.connect()
-		a.do("SUBSCRIBE c")
-		r.Do(1, "PUBLISH", "c", "1")
-		a.hears("1")
-		r.missing("PUBLISH c 2")
-		r.Do(2, "PUBLISH", "c", "3")
-		a.hears("3")
-		require.EqualValues(t, 1, r.proxy.status().Gaps)
-	})
-}
-
 func TestOnlyASubscriberMakesMembersKeepMessages(t *testing.T) {
 	virtual(t)
 	scenario(t, 3, func(r *rig, admin *app) {
