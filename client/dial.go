@@ -28,7 +28,7 @@ func (n *network) enter(addr string) (*conn, error) {
 	via, at := n.trust.entrance(addr)
 	if via != "" {
 		c, id, err := n.open(via)
-		if err == nil && id.placed && id.place == at {
+		if err == nil && id.place == at {
 			return c, nil
 		}
 		if refusesLogin(err) {
@@ -83,9 +83,6 @@ func (n *network) link(ctx context.Context, addr string) (*conn, error) {
 func (n *network) check(ctx context.Context, c *conn) (*identity, error) {
 	given := n.trust.isGiven(c.addr)
 	id, err := identify(ctx, c)
-	if err == nil && id.old {
-		err = n.examineOld(ctx, c, id)
-	}
 	is := unproven
 	if err == nil {
 		is, err = n.trust.judge(c.addr, id)
@@ -110,46 +107,24 @@ func (n *network) check(ctx context.Context, c *conn) (*identity, error) {
 // the reply, which would end a call with [ErrLogin].
 type foreignLoginError struct{ error }
 
-// examineOld finds the identity of a server of release 0.1.
-func (n *network) examineOld(ctx context.Context, c *conn, id *identity) error {
-	given := n.trust.isGiven(c.addr)
-	err := n.trust.judgeOld(c.addr)
-	if err == nil && given {
+// clarify returns nil if an unclear server is a member. It logs in only if the server demands that.
+func (n *network) clarify(ctx context.Context, c *conn, id *identity) error {
+	err := id.examine(ctx, c)
+	if verdict.CodeOf(err) == codeNoLogin {
 		err = n.logIn(ctx, c)
+		if err == nil {
+			err = id.examine(ctx, c)
+		}
 	}
 	if err != nil {
-		return err
-	}
-	return n.examine(ctx, c, id, given)
-}
-
-// clarify returns nil if an unclear server is a member.
-func (n *network) clarify(ctx context.Context, c *conn, id *identity) error {
-	if err := n.examine(ctx, c, id, true); err != nil {
 		return err
 	}
 	return n.trust.settle(c.addr, id, n.leadsBack(ctx, id))
 }
 
-// examine completes an identity. It logs in only if the server demands that.
-func (n *network) examine(ctx context.Context, c *conn, id *identity, wantInfo bool) error {
-	if id.examined {
-		return nil
-	}
-	err := id.examine(ctx, c, c.addr, wantInfo)
-	if verdict.CodeOf(err) == codeNoLogin {
-		err = n.logIn(ctx, c)
-		if err == nil {
-			err = id.examine(ctx, c, c.addr, wantInfo)
-		}
-	}
-	return err
-}
-
-// leadsBack decides about a server in a sharded cluster without a common id: one of release
-// 0.1, or one that has not reached its shardmasters. It follows the server's addresses of
-// the groups that the client knows. Without any answer, only a second id for one group
-// counts against the server.
+// leadsBack decides about a server in a sharded cluster without a common id, because one of
+// them has not reached its shardmasters. It follows the server's addresses of the groups that
+// the client knows. Without any answer, only a second id for one group counts against the server.
 func (n *network) leadsBack(ctx context.Context, id *identity) bool {
 	ctx, cancel := context.WithTimeout(ctx, n.opt.DialTimeout/2)
 	known := n.trust.knownGroups()
@@ -180,7 +155,7 @@ func (n *network) leadsBack(ctx context.Context, id *identity) bool {
 	case ours := <-answers:
 		return ours
 	default:
-		return !rival || id.cluster == 0
+		return !rival
 	}
 }
 
@@ -195,9 +170,6 @@ func (n *network) clusterAt(ctx context.Context, addr string) uint64 {
 	}
 	defer c.fail(errUnwanted)
 	id, err := identify(ctx, c)
-	if err == nil && id.old {
-		err = n.examine(ctx, c, id, true)
-	}
 	if err != nil {
 		return 0
 	}

@@ -41,14 +41,11 @@
 //
 // The addresses that Open gets define the cluster, and may be tunnels. The client
 // uses an advertised address only after it has checked the cluster id there, and
-// sends no password to another store ([ErrOtherCluster]). A server of release 0.1
-// with a password reveals its id only after the login. When it cannot reach a
+// sends no password to another store ([ErrOtherCluster]). When it cannot reach a
 // leader, the client goes through other members and the given addresses. If
 // another cluster takes over a given address, as after a restore, the client
 // follows it once no member of the first one answers. That includes an unrelated
-// store at the port of a closed tunnel. Groups of release 0.1 have no common id, so
-// in such a sharded cluster the client accepts a new group unless that group's
-// addresses of the known groups lead elsewhere.
+// store at the port of a closed tunnel.
 //
 // The client asks for the members every 10 seconds, and after a failure. So it follows changes of
 // the members, unless all that it knows are gone within that time.

@@ -60,7 +60,7 @@ func newFake(tb testing.TB, script func(n int, args []string) action) *fake {
 	dir, err := os.MkdirTemp("", "diskv")
 	require.NoError(tb, err)
 	path := filepath.Join(dir, "s")
-	f := &fake{t: tb, addr: "unix:" + path, script: script, identity: identityOf(1, "0.2"), conns: make(map[net.Conn]bool)}
+	f := &fake{t: tb, addr: "unix:" + path, script: script, identity: identityOf(1), conns: make(map[net.Conn]bool)}
 	f.peers = []string{f.addr}
 	l, err := sockets.Listen("unix", path)
 	require.NoError(tb, err)

@@ -96,7 +96,6 @@ type slotRange struct {
 // namedMember is a member with the content of its node id.
 type namedMember struct {
 	address string
-	cluster uint64 // 0 in a sharded cluster
 	place
 }
 
@@ -107,7 +106,7 @@ func parseNodeID(id string) (n namedMember, ok bool) {
 	if err != nil || len(b) != 20 {
 		return n, false
 	}
-	n.member, n.cluster, n.group = uint64(b[3]), binary.BigEndian.Uint64(b[4:]), binary.BigEndian.Uint64(b[12:])
+	n.member, n.group = uint64(b[3]), binary.BigEndian.Uint64(b[12:])
 	return n, true
 }
 

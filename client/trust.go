@@ -85,7 +85,7 @@ func (t *trust) judge(addr string, id *identity) (standing, error) {
 	case t.ids[id.cluster] || t.ids[id.masters]:
 		t.record(addr, id)
 		return member, nil
-	case id.service != "" && a.service != "" && (id.service == servicePlain) != (a.service == servicePlain),
+	case (id.service == servicePlain) != (a.service == servicePlain),
 		id.masters != 0 && a.masters != 0:
 		return 0, t.refuse(addr, id.String())
 	case id.forming() || a.forming():
@@ -94,20 +94,6 @@ func (t *trust) judge(addr string, id *identity) (standing, error) {
 		return 0, t.refuse(addr, id.String())
 	}
 	return unclear, nil
-}
-
-// judgeOld refuses a server of release 0.1 that cannot be a member, before it gets a password.
-func (t *trust) judgeOld(addr string) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch a := t.anchor; {
-	case a == nil || a.forming():
-	case a.upgraded():
-		return t.refuse(addr, "release 0.1, which cannot run feature level "+a.level)
-	case a.service == servicePlain && a.size == 1 && !t.isGiven(addr):
-		return fmt.Errorf("%w, or cannot prove otherwise: use %s", ErrOtherCluster, t.given[0])
-	}
-	return nil
 }
 
 // resembles reports whether an unproven server may get the password: it forms a group like
@@ -141,16 +127,11 @@ func (t *trust) record(addr string, id *identity) {
 	if id.service == serviceSharded && t.anchor.service == servicePlain {
 		t.anchor.service = serviceSharded // the group has been converted
 	}
-	if id.upgraded() {
-		t.anchor.level = id.level
-	}
 	if t.isGiven(addr) {
 		t.proven[addr] = true
-		t.serving[addr] = id.service == servicePlain || id.service == serviceSharded && id.placed
+		t.serving[addr] = id.service == servicePlain || id.service == serviceSharded
 		maps.DeleteFunc(t.entrances, func(_ place, via string) bool { return via == addr })
-		if id.placed {
-			t.entrances[id.place] = addr
-		}
+		t.entrances[id.place] = addr
 	}
 }
 

@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,15 +25,13 @@ const tunnel, otherStore = "tunnel:1", "leads to another store"
 
 // elsewhere is the network of a client on another machine than the members.
 type elsewhere struct {
-	old bool // all servers refuse DISKV.ROUTES IDENTITY, as release 0.1 does
-
 	mu    sync.Mutex
 	leads map[string]string // the socket behind each reachable address
 	sent  map[string]string // all bytes, by socket
 }
 
-func newElsewhere(old bool, entrance string) *elsewhere {
-	return &elsewhere{old: old, leads: map[string]string{tunnel: entrance}, sent: make(map[string]string)}
+func newElsewhere(entrance string) *elsewhere {
+	return &elsewhere{leads: map[string]string{tunnel: entrance}, sent: make(map[string]string)}
 }
 
 // lead makes addresses lead to sockets.
@@ -76,15 +73,8 @@ func (c tapped) Write(b []byte) (int, error) {
 	c.net.mu.Lock()
 	c.net.sent[c.socket] += string(b)
 	c.net.mu.Unlock()
-	if c.net.old && bytes.Contains(b, []byte("IDENTITY")) {
-		_, err := c.Conn.Write([]byte("DISKV.ROUTES IDENTITY surplus\r\n"))
-		return len(b), err
-	}
 	return c.Conn.Write(b)
 }
-
-// releases are the values of elsewhere.old.
-var releases = map[string]bool{"current": false, "0.1": true}
 
 func guarded(o *server.Options) {
 	o.Password, o.ClusterSecret, o.Forward = "sesame", "sesame-of-the-members", true
@@ -103,22 +93,18 @@ func TestTunnelToASingleNodeNeedsNoOtherAddress(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		ours, other := inproc.Start(t, 1, guarded), inproc.Start(t, 1, guarded)
-		for name, old := range releases {
-			bubble.Case(t, name, func(t *testing.T) {
-				e := newElsewhere(old, ours.Addrs[0])
-				e.lead(ours.Addrs, other.Addrs)
-				c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
-				requireWriteArrives(t, c, "sesame", ours.Addrs)
-				require.Empty(t, e.sentTo(other.Addrs...))
+		e := newElsewhere(ours.Addrs[0])
+		e.lead(ours.Addrs, other.Addrs)
+		c := openWith(t, client.Options{Dial: e.dial, Password: "sesame"}, tunnel)
+		requireWriteArrives(t, c, "sesame", ours.Addrs)
+		require.Empty(t, e.sentTo(other.Addrs...))
 
-				e.lead([]string{tunnel}, []string{""})
-				require.Eventually(t, func() bool { // each lane has two connections
-					_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
-					return errors.Is(err, client.ErrOtherCluster)
-				}, patience, time.Millisecond)
-				require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
-			})
-		}
+		e.lead([]string{tunnel}, []string{""})
+		require.Eventually(t, func() bool { // each lane has two connections
+			_, err := c.Ask(patiently(t), ours.Addrs[0], "PING")
+			return errors.Is(err, client.ErrOtherCluster)
+		}, patience, time.Millisecond)
+		require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
 	})
 }
 
@@ -130,27 +116,21 @@ func TestTunnelToAFollowerServes(t *testing.T) {
 		admin := openWith(t, client.Options{Password: "sesame"}, leader)
 		_, err := admin.Ask(patiently(t), leader, "ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@all", "-info")
 		require.NoError(t, err)
-		for name, old := range releases {
-			bubble.Case(t, name, func(t *testing.T) {
-				for _, stranger := range []string{"", other.Addrs[0]} {
-					for _, user := range []string{"default", "app"} {
-						e := newElsewhere(old, follower)
-						e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
-						c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
-						requireWriteArrives(t, c, "sesame", ours.Addrs)
-						var keys []string
-						for key, err := range c.Scan(patiently(t), "") {
-							require.NoError(t, err)
-							keys = append(keys, key)
-						}
-						require.Equal(t, []string{"written-key"}, keys)
-						require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
-						if !old {
-							require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
-						}
-					}
+		for _, stranger := range []string{"", other.Addrs[0]} {
+			for _, user := range []string{"default", "app"} {
+				e := newElsewhere(follower)
+				e.lead(ours.Addrs, slices.Repeat([]string{stranger}, 3))
+				c := openWith(t, client.Options{Dial: e.dial, User: user, Password: "sesame"}, tunnel)
+				requireWriteArrives(t, c, "sesame", ours.Addrs)
+				var keys []string
+				for key, err := range c.Scan(patiently(t), "") {
+					require.NoError(t, err)
+					keys = append(keys, key)
 				}
-			})
+				require.Equal(t, []string{"written-key"}, keys)
+				require.NotRegexp(t, "written-key|SCAN", e.sentTo(other.Addrs...))
+				require.NotContains(t, e.sentTo(other.Addrs...), "sesame")
+			}
 		}
 	})
 }
@@ -159,7 +139,7 @@ func TestLeaderThatBecomesReachableIsUsed(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		ours := inproc.StartSteady(t, 3, func(o *server.Options) { o.Forward = true })
-		e := newElsewhere(false, ours.Addrs[(ours.Leader()+1)%3])
+		e := newElsewhere(ours.Addrs[(ours.Leader()+1)%3])
 		c := openWith(t, client.Options{Dial: e.dial}, tunnel)
 		requireWriteArrives(t, c, "", ours.Addrs)
 		e.lead(ours.Addrs, ours.Addrs)
@@ -186,31 +166,26 @@ func TestRedirectToAnotherClusterIsNotFollowed(t *testing.T) {
 		}, patience, 10*time.Millisecond, "the group knows the id of its shardmasters")
 		return slices.Concat(masters.Addrs, g.Addrs)
 	}
-	for name, old := range releases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			bubble.Test(t, func(t *testing.T) {
-				ours, other := start(t), start(t)
-				e := newElsewhere(old, ours[0])
-				e.lead(ours, other)
-				e.lead(other, other) // twins on two machines have equal addresses
-				c := openWith(t, client.Options{Dial: e.dial}, tunnel)
-				require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
-				require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
+	bubble.Test(t, func(t *testing.T) {
+		ours, other := start(t), start(t)
+		e := newElsewhere(ours[0])
+		e.lead(ours, other)
+		e.lead(other, other) // twins on two machines have equal addresses
+		c := openWith(t, client.Options{Dial: e.dial}, tunnel)
+		require.ErrorContains(t, overtime(saying(otherStore), func(ctx context.Context) error { return c.Put(ctx, "written-key", nil) }), otherStore)
+		require.NotRegexp(t, "written-key|SESSION", e.sentTo(other...))
 
-				e.lead([]string{tunnel}, ours[1:])
-				c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
-				requireWriteArrives(t, c, "", ours)
-				_, err := c.OpenShardmaster(patiently(t), ours[0])
-				require.ErrorIs(t, err, client.ErrOtherCluster)
+		e.lead([]string{tunnel}, ours[1:])
+		c = openWith(t, client.Options{Dial: e.dial, FailFast: true}, tunnel)
+		requireWriteArrives(t, c, "", ours)
+		_, err := c.OpenShardmaster(patiently(t), ours[0])
+		require.ErrorIs(t, err, client.ErrOtherCluster)
 
-				e.lead(ours, ours)
-				s, err := c.OpenShardmaster(patiently(t), ours[0])
-				require.NoError(t, err)
-				s.Close()
-			})
-		})
-	}
+		e.lead(ours, ours)
+		s, err := c.OpenShardmaster(patiently(t), ours[0])
+		require.NoError(t, err)
+		s.Close()
+	})
 }
 
 func TestFormingGroupLeadsToItsShardmasters(t *testing.T) {
@@ -248,14 +223,16 @@ func TestRedisGetsNoPassword(t *testing.T) {
 	})
 }
 
-func TestOldServerCannotBelongToAnUpgradedGroup(t *testing.T) {
+func TestAServerOfTheFirstReleaseIsNamedAndGetsNoPassword(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		ours, old := newFake(t, replies(ok)), newFake(t, replies(ok))
-		old.change(func() { old.identity = fails("ERR wrong number of arguments for 'diskv.routes' command") })
-		_, err := openWith(t, client.Options{Password: "sesame"}, ours.addr).Ask(patiently(t), old.addr, "INFO")
-		require.ErrorIs(t, err, client.ErrOtherCluster)
-		require.Empty(t, old.commands())
+		for _, refusal := range []string{"ERR wrong number of arguments for 'diskv.routes' command", "NOAUTH Authentication required."} {
+			old := newFake(t, replies(ok))
+			old.change(func() { old.identity = fails(refusal) })
+			_, err := client.Options{Password: "sesame", FailFast: true}.Open(patiently(t), old.addr)
+			require.ErrorContains(t, err, "runs release 0.1: use the programs of that release")
+			require.Empty(t, old.commands())
+		}
 	})
 }
 
@@ -263,11 +240,11 @@ func TestFormingStrangerIsCheckedAgain(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		ours, other := newFake(t, replies(ok)), newFake(t, replies(ok))
-		other.change(func() { other.identity = identityOf(0, "0.1") })
+		other.change(func() { other.identity = identityOf(0) })
 		c := openWith(t, client.Options{Password: "sesame", Connections: 1}, ours.addr)
 		_, err := c.Ask(patiently(t), other.addr, "INFO")
 		require.NoError(t, err)
-		other.change(func() { other.identity = identityOf(2, "0.2") })
+		other.change(func() { other.identity = identityOf(2) })
 		_, err = c.Ask(patiently(t), other.addr, "INFO")
 		require.ErrorIs(t, err, client.ErrOtherCluster)
 		require.Equal(t, [][]string{{"INFO"}}, other.commands())
@@ -302,6 +279,6 @@ func TestFirstGivenAddressDefinesTheCluster(t *testing.T) {
 }
 
 // identityOf is the reply of DISKV.ROUTES IDENTITY in a plain group.
-func identityOf(cluster int, level string) action {
-	return says(fmt.Sprintf("*8\r\n+service\r\n+plain\r\n+member\r\n+0\r\n+cluster_id\r\n+%x\r\n+feature_level\r\n+%s", cluster, level))
+func identityOf(cluster int) action {
+	return says(fmt.Sprintf("*6\r\n+service\r\n+plain\r\n+member\r\n+0\r\n+cluster_id\r\n+%x", cluster))
 }
