@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"diskv/datadir"
 	"diskv/server"
@@ -79,4 +80,14 @@ func whileFounder(parent context.Context, opts server.Options) (ctx context.Cont
 		})
 	}
 	return ctx, stop
+}
+
+// pause waits between two questions. It returns false when ctx ends.
+func pause(ctx context.Context) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(time.Second):
+		return true
+	}
 }

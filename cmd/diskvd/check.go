@@ -128,10 +128,7 @@ func (o *serveOptions) completeOptions(cmd *cobra.Command) (server.Options, erro
 	if err != nil {
 		return opts, err
 	}
-	shared, err := o.sharedSettings(opts)
-	if err == nil {
-		err = shared.apply(&opts)
-	}
+	err = o.readShared(&opts)
 	if err == nil {
 		err = join.Check(&opts)
 	}

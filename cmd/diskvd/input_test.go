@@ -5,18 +5,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/cmd/internal/cli"
 	"diskv/internal/release"
 	"diskv/replica"
 	"diskv/server"
-	"diskv/server/transport"
 	"diskv/tests/support/bubble"
 )
 
@@ -89,155 +86,50 @@ const (
 	secret  = "sesame-of-the-members"
 )
 
-// oddGroup is three shardmasters whose shared settings have two readings. Shardmasters show
-// their reading of the password, because they store none.
-type oddGroup struct {
-	t       *testing.T
-	addrs   []string
-	running [3]*daemon
-}
+func TestAValueThatWasTakenLiterallyMustBeCorrected(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		t.Chdir(t.TempDir()) // socket paths have a low length limit
+		write := func(name, content string) { require.NoError(t, os.WriteFile(name, []byte(content), 0o600)) }
+		args := func(archive string) []string {
+			return []string{
+				"--dir", "d", "--listen", "unix:d.sock", "--bootstrap", "--min-free-bytes", "1",
+				"--cluster-secret-file", "secret", "--password-file", "password", "--archive", archive,
+			}
+		}
+		starts := func(archive string) {
+			d := start(t, args(archive)...)
+			await(t, "unix:d.sock", "OK", "AUTH", "sesame")
+			require.Zero(t, d.end())
+		}
+		refuses := func(archive, source string) {
+			got := runNow(t, noEnv, args(archive)...)
+			require.Equal(t, cli.ExitUsage, got.status)
+			require.Regexp(t, source+".* was taken literally.*correct it at all members", got.stderr)
+		}
+		write("secret", comment+"\n"+secret+"\n")
+		write("password", "\ufeffsesame \r\n")
+		starts("archive\r") // a new directory
 
-func newOddGroup(t *testing.T) *oddGroup {
-	t.Helper()
-	t.Chdir(t.TempDir()) // socket paths have a low length limit
-	require.NoError(t, os.WriteFile("secret", []byte(comment+"\n"+secret+"\n"), 0o600))
-	require.NoError(t, os.WriteFile("password", []byte("\ufeffsesame \r\n"), 0o600))
-	return &oddGroup{t: t, addrs: []string{"unix:a.sock", "unix:b.sock", "unix:c.sock"}}
-}
-
-func (g *oddGroup) dir(i int) string { return "abc"[i : i+1] }
-
-func (g *oddGroup) args(i int) []string {
-	return []string{
-		"shardmaster", "--dir", g.dir(i), "--listen", g.addrs[i], "--peers", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
-		"--cluster-secret-file", "secret", "--password-file", "password", "--archive", "archive\r",
-	}
-}
-
-func (g *oddGroup) start(members ...int) {
-	for _, i := range members {
-		g.running[i] = start(g.t, g.args(i)...)
-	}
-}
-
-func (g *oddGroup) stop(members ...int) {
-	for _, i := range members {
-		require.Zero(g.t, g.running[i].end())
-	}
-}
-
-// await waits until the members have joined, with the literal or the meant reading.
-func (g *oddGroup) await(literal bool, members ...int) {
-	g.t.Helper()
-	password, ctx := map[bool]string{true: "\ufeffsesame ", false: "sesame"}[literal], g.t.Context()
-	for _, i := range members {
-		m := otherMember{g.addrs[i], transport.Credentials{Secret: secret}}
-		require.EventuallyWithT(g.t, func(t *assert.CollectT) {
-			login, _ := m.exchange(ctx, "AUTH", password)
-			require.Equal(t, "OK", string(login.Str))
-			info, _ := m.exchange(ctx, "INFO", "diskv")
-			require.Contains(t, string(info.Str), "phase:member")
-			_, err := otherMember{g.addrs[i], transport.Credentials{Secret: comment}}.exchange(ctx)
-			require.Equal(t, literal, err == nil, "the comment is a secret")
-			archive, _ := m.exchange(ctx, "CONFIG", "GET", "archive")
-			require.Len(t, archive.Elems, 2)
-			require.Equal(t, literal, strings.HasSuffix(string(archive.Elems[1].Str), "\r"))
-		}, patience, 5*time.Millisecond)
-		require.Equal(g.t, literal, strings.Contains(g.running[i].stderr.String(), "keeps the reading of release 0.1"))
-	}
-}
-
-// age makes the directories of stopped members look as release 0.1 left them.
-func (g *oddGroup) age(members ...int) {
-	for _, i := range members {
-		id, _ := identityOf(g.dir(i))
+		id, _ := identityOf("d")
 		id.Release = release.First
-		require.NoError(g.t, os.WriteFile(g.dir(i)+"/IDENTITY", replica.AppendIdentity(nil, id), 0o600))
-	}
-}
+		write("d/IDENTITY", string(replica.AppendIdentity(nil, id)))
+		refuses("archive", "secret")
+		write("secret", secret+"\r\n"+secret+"-2\r\n")
+		refuses("archive", "password")
+		write("password", "one\ntwo\n")
+		refuses("archive", "password")
+		write("password", "sesame\n")
+		refuses("archive\r", "--archive")
+		starts("archive")
 
-func TestGroupKeepsItsReading(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		g := newOddGroup(t)
-		for range 2 { // a new group, and its restart
-			g.start(0, 1, 2)
-			g.await(false, 0, 1, 2)
-			g.stop(0, 1, 2)
-		}
-		g.age(0, 1, 2)
-		for range 2 { // an upgrade, and its restart
-			g.start(0, 1, 2)
-			g.await(true, 0, 1, 2)
-			g.stop(0, 1, 2)
-		}
+		write("secret", comment+"\n"+secret+"\n")
+		write("d/"+literalFile, "cluster-secret\n") // as release 0.7 leaves it
+		refuses("archive", "secret")
+		write("d/"+literalFile, "password\n")
+		starts("archive")
+		require.NoFileExists(t, "d/"+literalFile)
 
-		require.NoError(t, os.RemoveAll(g.dir(2)))
-		require.NoError(t, os.RemoveAll("archive\r")) // this machine has never written to it
-		g.start(2)                                    // nobody answers yet
-		await(t, g.addrs[2], "OK", "AUTH", "sesame")
-		g.start(0, 1)
-		g.await(true, 0, 1, 2)
-		g.stop(0, 1, 2)
-		require.Equal(t, []string{"cluster-secret", "password", "archive"}, notedSettings(g.dir(2)))
-
-		require.NoError(t, os.WriteFile("secret", []byte(secret+"\n"), 0o600))
-		g.start(2)
-		await(t, g.addrs[2], "OK", "AUTH", "\ufeffsesame ")
-		require.Equal(t, []string{"password", "archive"}, notedSettings(g.dir(2)))
-	})
-}
-
-// newAgedGroup returns a stopped group whose member 0 has the directory of an earlier release.
-func newAgedGroup(t *testing.T) *oddGroup {
-	t.Helper()
-	g := newOddGroup(t)
-	g.start(0)
-	await(t, g.addrs[0], "OK", "AUTH", "sesame")
-	g.stop(0)
-	g.age(0)
-	return g
-}
-
-func TestUnclearFileStartsOnlyInAnOldGroup(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		g := newAgedGroup(t)
-		require.NoError(t, os.WriteFile("password", []byte("one\ntwo\n"), 0o600))
-		got := runNow(t, noEnv, g.args(1)...)
-		require.Equal(t, cli.ExitUsage, got.status)
-		require.Contains(t, got.stderr, "password has a value too many in line 2")
-		require.NoDirExists(t, g.dir(1))
-		for i := range 2 {
-			g.start(i)
-			await(t, g.addrs[i], "OK", "AUTH", "one\ntwo")
-		}
-	})
-}
-
-func TestLineEndsOfWindowsAreNoOtherReading(t *testing.T) {
-	o := newOptions(envOf(map[string]string{"DISKV_CLUSTER_SECRET": secret + "\r\n" + secret + "-2\r\n"}))
-	opts, _, err := optionsOf(t, "--dir", t.TempDir())
-	require.NoError(t, err)
-	all, err := o.sharedSettings(opts)
-	require.NoError(t, err)
-	require.False(t, all[0].possible, "a new group would take its own members for those of release 0.1")
-}
-
-func TestNewGroupAwaitsTheReadingOfItsShardmasters(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		g := newAgedGroup(t)
-		args := []string{
-			"--dir", "g", "--listen", "unix:g.sock", "--shardmasters", strings.Join(g.addrs, ","), "--bootstrap", "--min-free-bytes", "1",
-			"--cluster-secret-file", "secret", "--password-file", "password",
-		}
-		waiting := func() *daemon {
-			d := start(t, args...)
-			require.Eventually(t, func() bool { return strings.Contains(d.stderr.String(), "waiting for a shardmaster") }, patience, 5*time.Millisecond)
-			require.NoDirExists(t, "g")
-			return d
-		}
-		require.Zero(t, waiting().end())
-		waiting()
-		g.start(0)
-		await(t, "unix:g.sock", "OK", "AUTH", "\ufeffsesame ")
+		require.NoError(t, os.MkdirAll("archive\r/in-use", 0o700))
+		refuses("archive\r", "--archive")
 	})
 }

@@ -23,8 +23,8 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
-	"sync"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -165,13 +165,7 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 		return cli.UsageError{Err: o.locate(err)}
 	}
 	opts.Unprotected = !o.protected
-	shared, err := o.sharedSettings(opts)
-	if err != nil {
-		return err
-	}
-	q := newInquiry(shared, opts)
-	q.round(cmd.Context())
-	err = shared.apply(&opts)
+	err = o.readShared(&opts)
 	if err == nil {
 		err = checkOptions(opts)
 	}
@@ -187,17 +181,12 @@ func (o *serveOptions) runInPlace(cmd *cobra.Command) error {
 	}
 	defer o.closeLog()
 	o.warnOfRedisData(opts, cmd.ErrOrStderr())
-	if _, used := identityOf(opts.Dir); !used {
-		if !q.awaitStored(cmd.Context(), opts.Logger) {
-			return nil
-		}
-	}
 	collector.Configure(opts.MaxMemoryBytes)
 	ctx, stop := whileFounder(cmd.Context(), opts)
 	defer stop()
-	again, err := takePlace(ctx, &opts, cmd.Flags())
-	for again && err == nil {
-		again, err = o.serve(ctx, opts, q)
+	placed, err := takePlace(ctx, &opts, cmd.Flags())
+	if placed && err == nil {
+		err = o.serve(ctx, opts)
 	}
 	switch {
 	case err == nil && errors.Is(context.Cause(ctx), errLatecomer):
@@ -216,35 +205,14 @@ func checkOptions(opts server.Options) error {
 	return redis.CheckFiles(&opts)
 }
 
-// serve runs a node until ctx ends, or until it must start again with the literal reading of
-// a setting.
-func (o *serveOptions) serve(ctx context.Context, opts server.Options, q *inquiry) (again bool, err error) {
-	if err := q.all.apply(&opts); err != nil {
-		return false, err
-	}
-	q.all.warn(opts.Logger)
-	if usedByFirstRelease(opts.Dir) {
-		_ = q.all.note(opts.Dir) // before Open marks the directory; a full disk has room only afterwards
-	}
+// serve runs a node until ctx ends.
+func (o *serveOptions) serve(ctx context.Context, opts server.Options) error {
 	n, err := server.Open(opts)
 	if err != nil {
-		return false, err
+		return err
 	}
-	if err := q.all.note(opts.Dir); err != nil {
-		opts.Logger.Warn("cannot note the literal settings, so the next start asks the other members", "error", err)
-	}
+	_ = os.Remove(filepath.Join(opts.Dir, literalFile)) // both readings agree by now
 	defer writePID(o.pidFile, opts.Logger)()
 	o.reportStart(opts.Logger)
-	running, stop := context.WithCancelCause(ctx)
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		again = q.awaitChange(running)
-		if again {
-			stop(errors.New("another member takes a setting literally"))
-		}
-	})
-	err = server.Run(running, n)
-	stop(nil)
-	asking.Wait()
-	return again && ctx.Err() == nil, err
+	return server.Run(ctx, n)
 }

@@ -17,7 +17,7 @@ type Secret struct {
 	// Err is the reason why the content has no clear meaning. It quotes none of the content.
 	Err error
 	// Literal is the reading of release 0.1: every byte, except for the line ends at the end of
-	// a file. Groups that began with it keep it.
+	// a file. Groups that began with it kept it up to release 0.7.
 	Literal string
 }
 
