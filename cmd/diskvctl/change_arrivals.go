@@ -80,15 +80,14 @@ func countFrozen(sizes map[shard.GroupID]*groupSizes) {
 	}
 }
 
-// warnOfUncheckedMoves names each group of some moves that answers, but tells no sizes. That is no reason to refuse, because
-// the release before 0.6 has moved such shards.
+// warnOfUncheckedMoves names each group of some moves that answers, but tells no sizes.
 func (a *app) warnOfUncheckedMoves(groups []probedGroup, sizes map[shard.GroupID]*groupSizes, moves []move) {
 	for _, g := range groups {
 		answers := slices.ContainsFunc(g.members, func(m member) bool { return m.err == nil })
 		takesPart := slices.ContainsFunc(moves, func(m move) bool { return m.From != 0 && (m.From == g.id || m.To == g.id) })
 		if answers && takesPart && sizes[g.id] == nil {
-			a.Warnf("group %d tells no sizes, as before release 0.6, so nothing checks that the shards fit, and one that does not fit "+
-				"stays out of service: finish the upgrade first, or compare used_memory of the old group with the free memory of the new one", g.id)
+			a.Warnf("group %d tells no sizes, so nothing checks that the shards fit, and one that does not fit "+
+				"stays out of service: compare used_memory of the old group with the free memory of the new one", g.id)
 		}
 	}
 }

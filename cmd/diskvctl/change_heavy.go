@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/health"
+	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/kv"
 )
@@ -35,7 +36,7 @@ func heapUseOf(members []member) heapUse {
 	if least == 0 || leader.Memory.Room == 0 || leader.Values.On {
 		return heapUse{}
 	}
-	return heapUse{used: leader.Memory.Used, room: leader.Memory.Room, full: sizing.Room(least, sizing.LevelOf(leader.Level))}
+	return heapUse{used: leader.Memory.Used, room: leader.Memory.Room, full: sizing.Room(least, release.Current)}
 }
 
 // weight returns the factor by which the data has lowered the limit. It is at least 1.

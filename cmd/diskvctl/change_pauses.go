@@ -90,7 +90,7 @@ func (c contents) secondsAway() float64 {
 	return max(float64(c.Whole)/moveThroughput, installing.Seconds())
 }
 
-// askSizes returns the sizes that a member tells, or nil. Releases before 0.6 tell none.
+// askSizes returns the sizes that a member tells, or nil.
 func (a *app) askSizes(ctx context.Context, address string) *groupSizes {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -97,15 +97,10 @@ func (a *app) checkArchive(ctx context.Context, m *member) (err error) {
 		}
 		return ""
 	})
-	switch {
-	case !done:
+	if !done {
 		return errors.New(state)
-	case err == nil || !strings.HasPrefix(replyText(err), "unknown command"):
-		return err
-	case !m.archives():
-		return errors.New("a release before 0.4 does not take it by itself: give the group the --archive of the shardmasters")
 	}
-	return nil
+	return err
 }
 
 // checkQuorum returns an error if the group cannot serve.

@@ -84,8 +84,6 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 			for name := range resp.InfoFields(a.stats.Str) {
 				called[strings.TrimPrefix(name, "cmdstat_")] = true
 			}
-		case strings.HasPrefix(replyText(a.err), "unknown command"):
-			p.Obstacles = append(p.Obstacles, p.reached[i]+" runs release 0.1: upgrade all members, and run diskvctl upgrade finish")
 		default:
 			p.Notes = append(p.Notes, fmt.Sprintf("the reads at %s are not in this report: %v", p.reached[i], a.err))
 			if a.mayRun && !p.Sharded {
@@ -146,8 +144,6 @@ func texts(values []client.Value) []string {
 func scopeNote(level string, forwards bool) string {
 	const subject = "SCAN, KEYS, DBSIZE, RANDOMKEY, FLUSHALL, FLUSHDB and keyspace events"
 	switch {
-	case release.Lacks(level, release.KeyspaceScope):
-		return fmt.Sprintf("at feature level %s, %s will cover only one group: run diskvctl upgrade finish first", level, subject)
 	case !forwards && release.Lacks(level, release.ClusterForward):
 		return fmt.Sprintf("at feature level %s, each group will answer %s for all groups: run diskvctl upgrade finish first", level, subject)
 	case !forwards:

@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
+	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/internal/sys/certs"
 )
 
@@ -48,7 +51,51 @@ func (a *app) withClient(ctx context.Context, f func(context.Context) error) (er
 		return explainCrowd(fmt.Errorf("%w (--addr %s)", err, a.addr))
 	}
 	defer a.client.Close()
+	if !a.anyRelease {
+		if err := a.checkFloor(ctx); err != nil {
+			return err
+		}
+	}
 	return f(ctx)
+}
+
+// acceptAnyRelease is the PreRun of the commands that show and end the state which [app.checkFloor] refuses.
+func (a *app) acceptAnyRelease(*cobra.Command, []string) { a.anyRelease = true }
+
+// checkFloor refuses members that are too old for this release. The first clear answer decides, so that a silent member
+// delays no command. Without one, as for a user who may not send INFO, the command goes on.
+func (a *app) checkFloor(ctx context.Context) error {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, a.timeout/4))
+	defer cancel()
+	addrs := a.addrs()
+	answers := make(chan member, len(addrs))
+	for _, addr := range addrs {
+		asking.Go(func() {
+			v, err := a.client.Ask(ctx, addr, "INFO", "server", "diskv")
+			answers <- member{address: addr, err: err, info: resp.InfoFields(v.Str)}
+		})
+	}
+	for range addrs {
+		m := <-answers
+		if err := m.belowFloor(); err != nil {
+			return err
+		}
+		if m.err == nil && !release.Lacks(m.info["feature_level"], release.Floor) {
+			break
+		}
+	}
+	return nil
+}
+
+// belowFloor returns the reason why this release cannot work with the member, with the next step, or nil.
+func (m *member) belowFloor() error {
+	problem, step := health.ReadInfo(m.info).BelowFloor()
+	if problem == "" {
+		return nil
+	}
+	return fmt.Errorf("%s %s: %s", m.address, problem, step)
 }
 
 // explainCrowd adds the next step to the refusal of a member without a free connection. err may be nil.

@@ -12,7 +12,6 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/health"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 )
 
 // finding is the result of one check, and an element of the JSON output of doctor.
@@ -98,15 +97,7 @@ func examine(s *clusterStatus) (lines []finding) {
 	add(health.CheckVersions, members[0].info["diskv_version"]+" on "+cli.Count(len(members), "member"))
 	add(health.CheckArchive, worstOf(members, readArchive))
 	add(health.CheckSource, worstOf(members, readSource))
-	if slices.ContainsFunc(members, measuresTimeLimit) { // scripts expect ok in every line of a sound older group
-		lines = append(lines, timeLimitOf(s))
-	}
-	return lines
-}
-
-// measuresTimeLimit reports whether a member has command-time-limit and INFO speed, which came with the field memory_full.
-func measuresTimeLimit(m member) bool {
-	return m.info["memory_full"] != "" && !release.Lacks(m.info["feature_level"], release.CommandTimeLimit)
+	return append(lines, timeLimitOf(s))
 }
 
 // silent returns the addresses of the members that have not answered.
@@ -151,7 +142,7 @@ func timeLimitOf(s *clusterStatus) finding {
 		f.Text = worstOf(measured, readTimeLimit)
 	}
 	if len(others) > 0 {
-		return f.unknownFor(others, "A member measures it from release 0.4 on, in a group that has formed.")
+		return f.unknownFor(others, "A member measures it once its group has formed.")
 	}
 	return f
 }

@@ -104,14 +104,6 @@ func TestDoctorPassesNoCheckWithoutAnAnswer(t *testing.T) {
 	}
 }
 
-func TestDoctorPassesASoundOlderGroup(t *testing.T) {
-	for _, older := range []string{"memory_full:", "feature_level:0.1"} {
-		for _, f := range examine(groupWith(older, older, older)) {
-			require.True(t, f.OK, "%s: %s", older, f.Check)
-		}
-	}
-}
-
 func TestDoctorTellsTheTimeLimitOfTheSlowestMember(t *testing.T) {
 	const took = "command_time_limit_ms:10000 command_time_limit_real_ms:"
 	require.Equal(t, "command-time-limit of 10 s means about 19.2 s on the slowest member (db1); unknown for db2",

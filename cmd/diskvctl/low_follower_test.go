@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
@@ -18,17 +17,10 @@ import (
 func TestALowFollowerComesBackWhenTheDataHasShrunk(t *testing.T) {
 	t.Parallel()
 	const keys, valueBytes, least = 45, 100_000, 1 << 20
-	for name, c := range map[string]struct {
-		level             release.Level
-		left, epoch, boot int
-	}{
-		"beside its files":       {release.Current, 2, 0, 1},
-		"in place of its values": {release.Current, 14, 0, 2},
-		"in place of all files":  {release.DiscardedValues - 1, 14, 1, 2},
-	} {
+	for name, c := range map[string]struct{ left, boot int }{"beside its files": {2, 1}, "in place of its values": {14, 2}} {
 		bubble.Run(t, name, func(t *testing.T) {
 			disks, onDisks := inproc.Disks(3)
-			g := inproc.StartSteady(t, 3, onDisks, inproc.Spilling, inproc.Supporting(c.level), func(o *server.Options) {
+			g := inproc.StartSteady(t, 3, onDisks, inproc.Spilling, func(o *server.Options) {
 				o.Replica.SnapshotMinBytes = 128 << 10
 				o.SegmentBytes = 64 << 10
 				o.MinFreeBytes = least
@@ -60,7 +52,7 @@ func TestALowFollowerComesBackWhenTheDataHasShrunk(t *testing.T) {
 			g.Do(leader, deletion...)
 
 			awaitStatus(t, do, "can lose 1 more")
-			require.Contains(t, g.Do(low, "INFO", "diskv"), fmt.Sprintf("epoch:%d\r\nboot:%d\r\n", c.epoch, c.boot))
+			require.Contains(t, g.Do(low, "INFO", "diskv"), fmt.Sprintf("epoch:0\r\nboot:%d\r\n", c.boot))
 			require.Equal(t, "OK", g.Do(low, "SET", "k", "v"))
 		})
 	}

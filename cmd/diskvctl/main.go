@@ -75,6 +75,7 @@ type app struct {
 	password     input.Secret
 	timeout      time.Duration
 	retryConnect bool // wait for members that do not listen yet
+	anyRelease   bool // the command also works with members below the floor
 
 	client      *client.Client      // set within withClient
 	masters     *client.Shardmaster // set within withMasters

@@ -131,9 +131,6 @@ func (g *chosenGroup) ask(ctx context.Context, useful func(client.Value) bool, w
 		request, cancel := g.limited(ctx)
 		reply, failure := g.client.Ask(request, addr, append([]string{"DISKV.MEMBERS"}, words...)...)
 		cancel()
-		if strings.HasPrefix(string(reply.Str), "ERR unknown command") {
-			return v, refusedError(addr + " runs release 0.1, whose members are fixed: upgrade the group first")
-		}
 		if failure == nil && useful(reply) || endsOrder(failure) {
 			return reply, plainError(failure)
 		}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -32,25 +31,7 @@ func (g *chosenGroup) set(cmd *cobra.Command, args []string) error {
 			return cli.Usage("%s is given twice: give each member once", address)
 		}
 	}
-	err := g.open(cmd.Context(), func(ctx context.Context) error { return g.reach(ctx, wanted) })
-	if !errors.As(err, new(refusedError)) || g.list.Members != nil {
-		return err
-	}
-	if g.fixedAt(cmd.Context(), wanted) {
-		return g.Line(g.list, "the group has these members")
-	}
-	return err
-}
-
-// fixedAt reports whether a member of release 0.1 has the wanted peers. A rollback then has nothing to change.
-func (g *chosenGroup) fixedAt(ctx context.Context, wanted []string) (same bool) {
-	_ = g.withClient(ctx, func(ctx context.Context) error { // an error leaves the refusal in force
-		same = slices.ContainsFunc(g.probe(ctx, g.members), func(m member) bool {
-			return m.err == nil && slices.Equal(slices.Sorted(slices.Values(m.peers())), slices.Sorted(slices.Values(wanted)))
-		})
-		return nil
-	})
-	return same
+	return g.open(cmd.Context(), func(ctx context.Context) error { return g.reach(ctx, wanted) })
 }
 
 // reach adds the missing members, and then removes the others.

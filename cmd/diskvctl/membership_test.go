@@ -15,7 +15,6 @@ import (
 
 	"diskv/client"
 	"diskv/cmd/internal/cli"
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/support/bubble"
@@ -131,15 +130,6 @@ func TestMemberCommands(t *testing.T) {
 		require.Contains(t, succeeds(t, at(t, g.Addrs[1])("member", "replace", "1", g.Addrs[spare])), "member 1 at "+g.Addrs[1]+" is removed")
 		require.Error(t, g.AwaitEnd(1))
 		stop()
-	})
-}
-
-func TestMembersOfAnOlderLevelStay(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := inproc.Start(t, 1, inproc.Joinable, inproc.Supporting(release.First))
-		spare := g.Addrs[g.Spare()]
-		fails(t, cli.ExitFailure, "needs feature level 0.2", at(t, g.Addrs[0])("member", "add", spare))
 	})
 }
 

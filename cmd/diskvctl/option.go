@@ -65,10 +65,7 @@ func optionField(prefix string, o groupopt.Option) string {
 }
 
 func (a *app) listOptions(_ context.Context, best member, _ []member) error {
-	stored, tells := best.info["options_stored"]
-	if !tells {
-		return fmt.Errorf("%s runs a release before 0.3, whose members follow their own flags: see diskvctl upgrade status", best.address)
-	}
+	stored := best.info["options_stored"]
 	var all []groupOption
 	var rows [][]string
 	for o := range groupopt.Count {
@@ -84,9 +81,6 @@ func (a *app) listOptions(_ context.Context, best member, _ []member) error {
 }
 
 func (a *app) setOption(ctx context.Context, best member, name, value string) error {
-	if _, tells := best.info["options_stored"]; !tells {
-		return fmt.Errorf("%s runs a release before 0.3: restart all members with the new flag", best.address)
-	}
 	option, known := groupopt.Find(strings.ToLower(name))
 	if known && option == groupopt.Forward && best.info["service"] != "plain" {
 		return a.setForward(ctx, best, value)

@@ -222,7 +222,7 @@ func TestPipelinesKeepTheirOrderWhileAShardMoves(t *testing.T) {
 }
 
 func raiseLevel(s *trial) {
-	g := s.newGroup(inproc.Supporting(release.Third))
+	g := s.newGroup(inproc.Supporting(release.Floor))
 	s.begin(g)
 	g.Upgrade(release.Current)
 	s.during(func() {

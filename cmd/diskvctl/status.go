@@ -78,6 +78,7 @@ func (a *app) status() *cobra.Command {
 		Long: `Show each group with the number of failures that it can still tolerate, and each member
 with its role, recovery epoch, applied slot and lag. The last line recommends the next
 step. Exit status 6: the cluster is unhealthy.`,
+		PreRun: a.acceptAnyRelease,
 		RunE: a.connected(func(ctx context.Context, _ []string) error {
 			s, err := a.gather(ctx, a.addrs())
 			if err != nil {

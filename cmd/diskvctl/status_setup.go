@@ -36,7 +36,7 @@ type groupSetup struct {
 	shown  map[string]bool // the kinds that the group has shown to this user
 }
 
-// compareSetups asks the leader of each sharded group, and notes in a group if that gives no answer. Every release has these commands.
+// compareSetups asks the leader of each sharded group, and notes in a group if that gives no answer.
 func (a *app) compareSetups(ctx context.Context, groups []groupStatus) []setupDifference {
 	if len(groups) < 3 { // with the shardmasters
 		return nil

@@ -76,8 +76,7 @@ func (r *topReading) since(before []member) *topFrame {
 			if at := slices.IndexFunc(before, func(b member) bool { return b.address == m.address }); at >= 0 {
 				row.Load, commands = loadBetween(&before[at], &m)
 			}
-			// A follower of release 0.1 forwards its commands, and does not say so.
-			if (row.Role == "leader" || m.info["total_commands_forwarded"] != "") && g.Standing != "shardmasters" {
+			if g.Standing != "shardmasters" {
 				f.addCommands(commands)
 			}
 			f.Members = append(f.Members, row)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"diskv/internal/bytesize"
-	"diskv/internal/release"
 	"diskv/internal/state/top"
 )
 
@@ -53,7 +52,7 @@ func (t *topRun) readTables(ctx context.Context, s *clusterStatus) *top.Report {
 func (t *topRun) scannerOf(members []member) string {
 	fitness := func(m member) int {
 		switch {
-		case !m.ready() || release.Lacks(m.info["diskv_version"], release.Seventh):
+		case !m.ready():
 			return 0
 		case t.scanners[m.address]:
 			return 3
@@ -72,8 +71,8 @@ func (t *topRun) scannerOf(members []member) string {
 	return best.address
 }
 
-// These stand among the needs of a report for a member that lacks the command, and for one that has not answered.
-const needsRelease, needsAnswers = "release 0.7 at each member", "an answer from each member"
+// needsAnswers stands among the needs of a report for a member that has not answered.
+const needsAnswers = "an answer from each member"
 
 func (t *topRun) askTables(ctx context.Context, address string, withKeys bool) *top.Report {
 	command := []string{top.Command}
@@ -82,11 +81,8 @@ func (t *topRun) askTables(ctx context.Context, address string, withKeys bool) *
 	}
 	r := top.New()
 	v, err := t.app.client.Ask(ctx, address, command...)
-	if err != nil && strings.Contains(err.Error(), "unknown command") {
-		r.Needs = append(r.Needs, needsRelease)
-	}
 	if err != nil || json.Unmarshal(v.Str, r) != nil {
-		return &top.Report{Needs: r.Needs}
+		return new(top.Report)
 	}
 	return r
 }

@@ -47,10 +47,9 @@ func TestTopCountsEachCommandOnce(t *testing.T) {
 	r := topReading{status: groupWith(
 		second+"total_commands_forwarded:0 cmdstat_set:calls=100,usec=0",
 		follower+"total_commands_forwarded:20 cmdstat_set:calls=60,usec=0,forwarded_calls=20",
-		follower+"cmdstat_set:calls=30,usec=0", // release 0.1
 	)}
 	r.status.assess()
-	require.Equal(t, []commandLoad{{Name: "set", PerSecond: 70}}, r.since(groupWith(first, first, first).reachable()).Commands)
+	require.Equal(t, []commandLoad{{Name: "set", PerSecond: 70}}, r.since(groupWith(first, first).reachable()).Commands)
 }
 
 func TestTopPrintsKeysAndPrograms(t *testing.T) {

@@ -16,7 +16,6 @@ import (
 
 	"diskv/cmd/diskvctl/internal/undo"
 	"diskv/cmd/internal/cli"
-	"diskv/internal/release"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/seed"
 	"diskv/tests/support/size"
@@ -63,19 +62,13 @@ func TestUndoDeletesLastInALargeWrite(t *testing.T) {
 		s.expect("10", "LLEN", "a")
 		s.expect("2", "DBSIZE")
 	})
-	for _, level := range []release.Level{release.Fifth, release.Sixth} {
-		bubble.Test(t, func(t *testing.T) {
-			s := newSceneAt(t, level)
-			s.send("SET k v")
-			move := s.mistake("MOVE k 1")
-			got := undoAround(t.Context(), s.args(move), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
-			s.expect("0", "EXISTS", "k")
-			if level == release.Fifth { // two databases share a transaction only from 0.6
-				fails(t, cli.ExitFailure, "needs feature level 0.6", got)
-				s.undone(undo.Report{Restored: 1, Deleted: 1}, move, "--partial")
-			}
-		})
-	}
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SET k v")
+		move := s.mistake("MOVE k 1")
+		undoAround(t.Context(), s.args(move), func() { s.send("SELECT 1", "APPEND k !", "SELECT 0") })
+		s.expect("0", "EXISTS", "k")
+	})
 }
 
 func TestUndoMergesEachTypeOnce(t *testing.T) {
@@ -130,13 +123,12 @@ func TestUndoMergesAfterATrim(t *testing.T) {
 func TestUndoRefusesAMergeThatCannotWork(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		s := newSceneAt(t, release.Fifth)
+		s := newScene(t)
 		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7", "LPUSH plain old")
 		flush := s.mistake("FLUSHALL")
 		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1", "LPUSH plain new")
 		got := s.undo(flush, "--merge", "--yes")
 		fails(t, cli.ExitFailure, "would mix old and new jobs", got)
-		require.Contains(t, got.stdout, "needs feature level 0.6")
 		s.expect("3", "DBSIZE")
 	})
 }
@@ -214,18 +206,16 @@ func TestUndoReturnsARenewedGroupToItsPosition(t *testing.T) {
 
 func TestUndoKeepsAMovedValueWhoseKeyChangesItsType(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.Fifth, release.Sixth} {
-		bubble.Test(t, func(t *testing.T) {
-			s := newSceneAt(t, level)
-			s.send("SADD jobs a b")
-			rename := s.mistake("RENAME jobs old")
-			s.send("SADD jobs c")
-			got := undoAround(t.Context(), s.args(rename, "--merge", fmt.Sprint("--partial=", level == release.Fifth)), func() { s.send("SET jobs text") })
-			require.NotZero(t, got.status, got.stdout)
-			s.expect("a b", "SORT", "old", "ALPHA")
-			s.expect("text", "GET", "jobs")
-		})
-	}
+	bubble.Test(t, func(t *testing.T) {
+		s := newScene(t)
+		s.send("SADD jobs a b")
+		rename := s.mistake("RENAME jobs old")
+		s.send("SADD jobs c")
+		got := undoAround(t.Context(), s.args(rename, "--merge"), func() { s.send("SET jobs text") })
+		require.NotZero(t, got.status, got.stdout)
+		s.expect("a b", "SORT", "old", "ALPHA")
+		s.expect("text", "GET", "jobs")
+	})
 }
 
 func TestUndoTellsWhatAMergeLeavesOut(t *testing.T) {

@@ -332,7 +332,7 @@ func TestUndoTellsTheClientsOfOneSlotApart(t *testing.T) {
 
 func TestUndoLosesNoWriteThatFollowsItsPlan(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.First, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		bubble.Test(t, func(t *testing.T) {
 			s := newSceneAt(t, level)
 			s.fill("k", 600, "old")

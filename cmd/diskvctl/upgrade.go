@@ -36,14 +36,16 @@ func (a *app) upgrade() *cobra.Command {
 	return cli.Parent(&cobra.Command{Use: "upgrade", Short: "Show or finish the rolling upgrade of a group"},
 		&cobra.Command{
 			Use: "status", Short: "Print the feature level of a group and the release of each member", Args: cli.Arguments(0, 0),
-			RunE: a.withGroup(a.printUpgrade),
+			PreRun: a.acceptAnyRelease,
+			RunE:   a.withGroup(a.printUpgrade),
 		},
 		&cobra.Command{
 			Use: "finish", Short: "Raise the feature level now; the group cannot be rolled back afterwards", Args: cli.Arguments(0, 0),
 			Long: `Raise the feature level of a group if every member supports a higher one, without
 waiting for --upgrade-delay. Older releases cannot run the group afterwards. In a sharded
 cluster, give the address of a shardmaster: the groups follow.`,
-			RunE: a.withGroup(a.finishUpgrade),
+			PreRun: a.acceptAnyRelease,
+			RunE:   a.withGroup(a.finishUpgrade),
 		},
 	)
 }
@@ -76,6 +78,9 @@ func (a *app) printUpgrade(ctx context.Context, best member, members []member) e
 		r := memberRelease{i, m.address, cmp.Or(m.info["diskv_version"], "unreachable"), best.info[fmt.Sprintf("member%d_supports", i)]}
 		s.Members = append(s.Members, r)
 		rows = append(rows, []string{fmt.Sprint("  ", i), r.Address, r.Release, r.Supports})
+	}
+	if err := best.belowFloor(); err != nil {
+		a.Warnf("%v", err)
 	}
 	if err := a.scopeConflict(ctx, best); err != nil {
 		a.Warnf("%v", err)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/internal/sys/input"
 )
 
@@ -74,7 +73,7 @@ func (c *Cluster) findings() []*Finding {
 		if d.Kind == "user" {
 			step = "Send ACL SETUSER with only its name to the group that is right, or ACL DELUSER to any."
 		}
-		j.find(setupsDiffer, fmt.Sprintf("the groups disagree on %s %q", d.Kind, d.Name), fmt.Sprintf("%s Below feature level %v, edit each group.", step, release.SharedSetup))
+		j.find(setupsDiffer, fmt.Sprintf("the groups disagree on %s %q", d.Kind, d.Name), step)
 	}
 	if f := c.ScopeConflict(); f != nil && c.Masters != nil { // one group cannot tell whether the others forward
 		j.found = append(j.found, f)
@@ -83,6 +82,7 @@ func (c *Cluster) findings() []*Finding {
 		j.find(clocksDiffer, text, "Synchronise both with NTP.")
 	}
 	all := c.answering()
+	j.outdatedMember(all)
 	if i := slices.IndexFunc(all, func(m *Member) bool { return m.Facts.Version != all[0].Facts.Version }); i >= 0 {
 		j.find(versionsDiffer, fmt.Sprintf("%s runs %s, but %s runs %s", all[0].Address, all[0].Facts.Version, all[i].Address, all[i].Facts.Version),
 			"Complete the rolling upgrade. This lists a group:").Command = "diskvctl upgrade status"

@@ -252,14 +252,12 @@ func (w witness) undo(location, from string) string {
 	return strings.Join(words, " ")
 }
 
-// kind returns the value of --kind, which keeps the other writes of the client out of the undo. A member of release 0.5
-// tells only the last command.
+// kind returns the value of --kind, which keeps the other writes of the client out of the undo.
 func (d *Deletion) kind() string {
 	if d.Flushes {
 		return "flush"
 	}
-	deleting := []string{"", "DEL", "UNLINK", "FLUSHALL", "FLUSHDB", "EXPIRE", "PEXPIRE", "EXPIREAT", "PEXPIREAT", "EXEC", "EVAL", "EVALSHA", "FCALL"}
-	if !d.Removal && slices.Contains(deleting, d.Command) {
+	if !d.Removal {
 		return "deletion"
 	}
 	return "removal" // such as GETDEL

@@ -89,7 +89,7 @@ type Memory struct {
 // Clients describes the connections and commands at a member.
 type Clients struct {
 	Connected, Max int64
-	Fitting        int64 // into the memory that the data leaves, up to Max; 0 before release 0.6
+	Fitting        int64 // into the memory that the data leaves, up to Max
 	LackingFiles   int64 // by which the limit of open files lowers --max-clients
 	Full           bool  // it refuses the next connection
 	OverLimit      bool  // a command was refused for its size within OverrunMemory
@@ -237,7 +237,7 @@ func (r *reader) ofPlaces(suffix string) map[int]string {
 }
 
 func (r *reader) memory() Memory {
-	m := Memory{
+	return Memory{
 		Used: r.number("used_memory"), Dataset: r.number("used_memory_dataset"), Limit: r.number("maxmemory"),
 		Scripts: r.number("used_memory_scripts"), Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
 		Own:       max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
@@ -245,10 +245,6 @@ func (r *reader) memory() Memory {
 		Evicts:    r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
 		HeldReplies: r.number("mem_held_replies"), RepliesStuck: r.flag("held_replies_stuck"),
 	}
-	if r.text("memory_full") == "" { // a release before 0.4
-		m.Full = !m.Evicts && m.Limit > 0 && m.Used > m.Limit
-	}
-	return m
 }
 
 func (r *reader) source() Source {

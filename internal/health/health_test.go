@@ -55,7 +55,6 @@ var ownFindings = [][2]string{
 	{"disk_low:1", "fault disk_full"},
 	{"rdb_last_bgsave_status:err wal_syncs_slow:1", "fault snapshot_fails and warning disk_slow"},
 	{"memory_full:1", "fault memory_full"},
-	{"used_memory:11 maxmemory:10 maxmemory_policy:noeviction", "fault memory_full"},
 	{"used_memory:10 maxmemory:10 maxmemory_policy:noeviction", "warning memory_nearly_full"},
 	{"used_memory:11 maxmemory:10 maxmemory_policy:allkeys-lru", ""},
 	{"member_max_memory:1000 maxmemory:900", "fault member_too_small"},
@@ -129,9 +128,9 @@ func TestAllGroupsOfAClusterNeedTheBackupKey(t *testing.T) {
 }
 
 func TestFullGroupLearnsOfValuesOnDiskIfItGains(t *testing.T) {
-	const full = "memory_full:1 feature_level:0.4 used_memory:1024 data_room:1024 values_sparable_bytes:896 "
+	const full = "memory_full:1 feature_level:0.7 used_memory:1024 data_room:1024 values_sparable_bytes:896 "
 	require.Contains(t, judged(serving(full))[0].Next, "values-on-disk yes, the same memory holds about 8.0 KiB")
-	for _, other := range []string{"values_sparable_bytes:100", "feature_level:0.3", "data_cap:1000", "values_on_disk:1"} {
+	for _, other := range []string{"values_sparable_bytes:100", "data_cap:1000", "values_on_disk:1"} {
 		require.NotContains(t, judged(serving(full + other))[0].Next, "values-on-disk", other)
 	}
 }

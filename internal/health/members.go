@@ -268,7 +268,7 @@ func (j *judge) sharedOption(m *Member, o groupopt.Option) {
 	case o == groupopt.BackupKey: // its flag sets only the first value, so the member only lags
 	case o <= groupopt.Retention && m.Facts.Archive.Enabled != j.Leader.Facts.Archive.Enabled: // see sharedArchive
 	default:
-		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has another --%v than its leader", o), "Give all members the same flag, or from feature level 0.3 on run:")
+		f := j.findAt(m, optionsDiffer, fmt.Sprintf("has another --%v than its leader", o), "Give all members the same flag, or run:")
 		f.Detail = fmt.Sprintf("it has --%v %s, and the leader %s", o, own, led)
 		f.Command = j.ctl("option set %v VALUE", o)
 	}

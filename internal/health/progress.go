@@ -95,7 +95,7 @@ func (j *judge) progress(m *Member) {
 			first+"Check the disk of "+m.place()+": it may be detached, frozen or broken. "+stopNobody+j.freeSnapshot()).Detail = p.DiskError
 	case p.FitsInPlace:
 		j.findAt(m, j.weigh(copyFails), cannotCopy,
-			first+"From feature level 0.5 it deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
+			first+"It deletes its outdated data by itself, if the other members are a healthy majority and have verified their files. Otherwise free "+free)
 	case p.ToKeepUp > 0:
 		j.findAt(m, j.weigh(copyFails), cannotCopy, first+fmt.Sprintf("Free at least %s on the disk of %s, or enlarge it. "+
 			"With less, it would stay below --min-free-bytes, and get no writes after the copy. %s", lacks, m.place(), stopNobody))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/bytesize"
+	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 )
 
@@ -148,7 +149,7 @@ func (j *judge) memory(newest *Facts) {
 
 // memoryOf checks that the --max-memory of a member fits the data of its group.
 func (j *judge) memoryOf(m *Member, newest *Facts) {
-	data, level := &newest.Memory, sizing.LevelOf(newest.Level)
+	data, level := &newest.Memory, release.Current
 	own := m.Facts.Memory.Own
 	room := sizing.Room(own, level)
 	capacity := newest.capacity(room)

@@ -101,7 +101,7 @@ func (c *Cluster) ScopeConflict() *Finding {
 	for _, g := range c.Groups {
 		for m := range g.answering {
 			f := m.Facts
-			if g.Unlisted || g.Forfeited || f.Shards.Scope == "" || release.Lacks(f.Level, release.KeyspaceScope) {
+			if g.Unlisted || g.Forfeited || f.Shards.Scope == "" {
 				continue
 			}
 			forwards := f.Options[groupopt.Forward] == "yes"

@@ -86,10 +86,6 @@ func ReadStanding(fields map[string]string) Standing {
 
 func (r *reader) place(id int) (_ Place, exists bool) {
 	place, peer, member := r.attributes("place", id), r.attributes("peer", id), r.attributes("member", id)
-	membership, members := r.text("membership"), r.number("members")
-	if membership == "" && int64(id) < members { // release 0.1
-		place = attributes{"address": peer["address"], "state": "voter"}
-	}
 	p := Place{
 		ID: id, Address: place["address"], Priority: int(place.number("priority")),
 		Joining: place["state"] == "joining", Leaving: place["state"] == "leaving", Drained: place["drained"] == "1", New: place["new"] == "1",

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"diskv/internal/bytesize"
-	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/sizing"
 )
@@ -70,10 +69,8 @@ func (f *Facts) FreeFor(data, sparable int64) int64 {
 	return free
 }
 
-// MayUseDisk reports whether the group lacks values-on-disk, and could turn it on.
-func (f *Facts) MayUseDisk() bool {
-	return !f.Values.On && f.Level != "" && !release.Lacks(f.Level, release.ValuesOnDisk)
-}
+// MayUseDisk reports whether the group lacks values-on-disk.
+func (f *Facts) MayUseDisk() bool { return !f.Values.On && f.Level != "" }
 
 // diskAdvice returns a further sentence for a full group, if values-on-disk would give it room for much more data.
 func (f *Facts) diskAdvice() string {

@@ -62,8 +62,6 @@ func (r *remoteFS) call(elements int, args ...string) ([]client.Value, error) {
 	switch {
 	case refused && reply.Code() == "NOPERM":
 		return nil, fmt.Errorf("%w: log in as a user with +diskv.backup", err)
-	case refused && strings.Contains(strings.ToLower(err.Error()), "unknown subcommand"):
-		return nil, fmt.Errorf("%s runs a release before 0.5, which cannot send its files: use its directory, or an archive", r.addr)
 	case err != nil: // not wrapped, because an EOF of the connection is not the end of a file
 		return nil, errors.New(err.Error())
 	case len(v.Elems) != elements && len(v.Elems) != 0:

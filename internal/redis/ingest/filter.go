@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"diskv/internal/data/datatype"
-	"diskv/internal/data/stream"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 )
@@ -65,11 +64,6 @@ func (f *Filter) Admit(r *rdb.Record) (admitted bool, notes []Note) {
 	if r.First && r.Last && Length(&r.Value) == 0 && r.Value.Kind != rdb.KindString && r.Value.Kind != rdb.KindStream {
 		note.Text = "the collection is empty, so it is left out, as Redis does"
 		return false, []Note{note}
-	}
-	if s := r.Value.Stream; s != nil && s.Window != (stream.Window{}) && f.lacks(release.IdempotentProducers) {
-		s.Window, s.Messages = stream.Window{}, nil
-		note.Text = "its idempotent producers (XADD IDMP) are left out until diskvctl upgrade finish"
-		notes = append(notes, note)
 	}
 	for _, note.Text = range r.Lost {
 		notes = append(notes, note)

@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/rdb"
-	"diskv/internal/release"
 )
 
 // moduleNote describes the data of a module outside of keys. The search modules of Redis and Valkey write some even without
@@ -21,10 +20,7 @@ func moduleNote(r *rdb.Record) Note {
 
 // IndexObstacle returns the reason why the target can have no index in a database, or "".
 func (o Options) IndexObstacle(db int) string {
-	switch {
-	case o.lacks(release.Indexes):
-		return "the target has no search until diskvctl upgrade finish"
-	case o.Databases > 0 && db >= o.Databases:
+	if o.Databases > 0 && db >= o.Databases {
 		return fmt.Sprintf("the target has only %d databases (--databases)", o.Databases)
 	}
 	return ""

@@ -141,11 +141,3 @@ func Working(room, data int64, level release.Level) int64 {
 	}
 	return min(most, max(Reserve(maxMemory, data), MinWorking+maxMemory/64))
 }
-
-// LevelOf returns a level that sizes like the one that a member has named, such as "0.2".
-func LevelOf(name string) release.Level {
-	if name == "" || release.Lacks(name, release.RoomForData) {
-		return release.Initial
-	}
-	return release.RoomForData
-}

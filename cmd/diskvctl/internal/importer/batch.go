@@ -83,9 +83,8 @@ func (b *batch) visit(it *item, f func(*rdb.Record) error) error {
 
 // batcher gathers small keys, and sends each batch when it is full.
 type batcher struct {
-	sharded   bool
-	unchecked bool // the target takes payloads without a checksum
-	send      func(*batch) error
+	sharded bool
+	send    func(*batch) error
 
 	open    [shard.Count]*batch // by shard or range
 	db      int
@@ -121,9 +120,9 @@ func (q *batcher) add(r *rdb.Record) error {
 	return nil
 }
 
-// encode is [ingest.Encoded] with a result that is valid until the next call.
+// encode is [ingest.Encoded] without a checksum, and with a result that is valid until the next call.
 func (q *batcher) encode(v *rdb.Value) []byte {
-	if v.Kind == rdb.KindString || !q.unchecked {
+	if v.Kind == rdb.KindString {
 		return ingest.Encoded(v)
 	}
 	q.payload = v.AppendUnchecked(q.payload[:0])

@@ -45,28 +45,26 @@ func TestBatchesHaveEachKeyOnceInTheOrderOfShards(t *testing.T) {
 
 func TestRecycledBatchesHaveOnlyTheirOwnPayloads(t *testing.T) {
 	const keys = 10_000
-	for _, unchecked := range []bool{false, true} {
-		seen := map[string]bool{}
-		q := &batcher{unchecked: unchecked}
-		q.send = func(b *batch) error {
-			defer q.recycle(b)
-			b.sort()
-			for _, it := range b.all() {
-				require.Equal(t, unchecked, bytes.HasSuffix(b.value(it), make([]byte, 8)))
-				require.NoError(t, b.visit(it, func(r *rdb.Record) error {
-					require.False(t, seen[string(r.Key)])
-					require.Equal(t, [][]byte{r.Key}, r.Value.Strings)
-					seen[string(r.Key)] = true
-					return nil
-				}))
-			}
-			return nil
+	seen := map[string]bool{}
+	q := new(batcher)
+	q.send = func(b *batch) error {
+		defer q.recycle(b)
+		b.sort()
+		for _, it := range b.all() {
+			require.True(t, bytes.HasSuffix(b.value(it), make([]byte, 8)))
+			require.NoError(t, b.visit(it, func(r *rdb.Record) error {
+				require.False(t, seen[string(r.Key)])
+				require.Equal(t, [][]byte{r.Key}, r.Value.Strings)
+				seen[string(r.Key)] = true
+				return nil
+			}))
 		}
-		for i := range keys {
-			key := fmt.Append(nil, i)
-			require.NoError(t, q.add(&rdb.Record{Key: key, Value: rdb.Value{Kind: rdb.KindSet, Strings: [][]byte{key}}}))
-		}
-		require.NoError(t, q.flush())
-		require.Len(t, seen, keys)
+		return nil
 	}
+	for i := range keys {
+		key := fmt.Append(nil, i)
+		require.NoError(t, q.add(&rdb.Record{Key: key, Value: rdb.Value{Kind: rdb.KindSet, Strings: [][]byte{key}}}))
+	}
+	require.NoError(t, q.flush())
+	require.Len(t, seen, keys)
 }

@@ -16,7 +16,6 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/rdb"
-	"diskv/internal/release"
 )
 
 // Options are the settings of an import.
@@ -101,7 +100,6 @@ func Run(ctx context.Context, source Source, target *Target, o Options) (Report,
 	defer r.stop(nil)
 	if target != nil {
 		r.filter.Options, r.small.sharded = target.limits, target.sharded
-		r.small.unchecked = !target.limits.Lacks(release.Redis88Payloads)
 	}
 	r.small.send, r.targetIndexes = r.sendBatch, sync.OnceValues(target.indexes)
 	if o.Check {

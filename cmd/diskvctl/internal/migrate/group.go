@@ -105,9 +105,6 @@ func (g *group) load(ctx context.Context) error {
 		g.members = r.members
 	}
 	v, err := g.ask(ctx, "DISKV.MIGRATE")
-	if err != nil && strings.Contains(err.Error(), "unknown command") {
-		return fmt.Errorf("%s runs a release before 0.3: see diskvctl upgrade status", g.members[0])
-	}
 	if err != nil {
 		return err
 	}

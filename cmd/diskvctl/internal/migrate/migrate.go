@@ -26,7 +26,6 @@ import (
 	"diskv/internal/data/datatype"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 )
@@ -171,13 +170,9 @@ func (m *Move) warnOfFile(s *server, cause error) {
 
 const dialectSetting, modulesSetting = "rdb-dialect", "replica-modules"
 
-// dialectFor returns the dialect of a server, as far as the feature level of the group has it.
-func dialectFor(old, own info) (rdb.Dialect, error) {
-	dialect, err := rdb.DialectOf(old["redis_version"], old["valkey_version"])
-	if release.Lacks(own["feature_level"], release.ShortBackSizes) {
-		dialect = dialect.WithLongBackSizes()
-	}
-	return dialect, err
+// dialect returns the dialect of a server.
+func (i info) dialect() (rdb.Dialect, error) {
+	return rdb.DialectOf(i["redis_version"], i["valkey_version"])
 }
 
 const databasesSetting = "databases"
@@ -208,11 +203,7 @@ func (m *Move) requireDatabases(ctx context.Context, old *server) error {
 
 // setDialect tells the group what the server can load. Its handshake does not show that.
 func (m *Move) setDialect(ctx context.Context, s *server, i info) error {
-	own, err := m.group.info(ctx)
-	if err != nil {
-		return err
-	}
-	dialect, err := dialectFor(i, own)
+	dialect, err := i.dialect()
 	if err != nil {
 		return err
 	}

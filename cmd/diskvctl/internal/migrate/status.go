@@ -102,17 +102,17 @@ func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 		return
 	}
 	if err == nil {
-		s.report(m.misfit(ctx, i, own))
+		s.report(m.misfit(ctx, i))
 	}
 	s.report(m.rival(ctx, i))
 }
 
 // misfit describes a setting of the group that does not suit the old primary, with the next step. Both are empty without one.
-func (m *Move) misfit(ctx context.Context, old, own info) (problem, next string) {
+func (m *Move) misfit(ctx context.Context, old info) (problem, next string) {
 	g := m.group
 	setting, _ := g.ask(ctx, "CONFIG", "GET", dialectSetting) // empty after an error
 	present := fieldsOf(setting)[dialectSetting]
-	if needed, err := dialectFor(old, own); err == nil && present != "" && present != needed.String() {
+	if needed, err := old.dialect(); err == nil && present != "" && present != needed.String() {
 		return fmt.Sprintf("%s is %s, but %s needs %v", dialectSetting, present, g.Source, needed), "repeat diskvctl migrate switch"
 	}
 	s, err := m.out.dial(ctx, g.Source, g.notes.Login)

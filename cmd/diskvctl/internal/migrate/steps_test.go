@@ -125,12 +125,11 @@ func TestTheWayBackWaitsForAReplicaThatHasJustReturned(t *testing.T) {
 	}
 }
 
-func TestTheDialectFollowsTheFeatureLevel(t *testing.T) {
+func TestAnOutdatedDialectIsNamedAndReplaced(t *testing.T) {
 	upgraded := func() *world {
 		w := newWorld(t)
-		w.shownOfGroup = info{"feature_level": "0.3"}
 		require.Empty(t, w.must((*Move).Switch).Problem)
-		w.shownOfGroup = nil
+		w.settings[memberAddress][dialectSetting] = "redis-8.6"
 		require.Contains(t, w.must(look).Problem, "is redis-8.6, but old:1 needs redis-8.8")
 		return w
 	}

@@ -8,6 +8,7 @@ import (
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/bytesize"
 	"diskv/internal/health"
+	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 )
 
@@ -79,7 +80,7 @@ func examineMemory(data *importer.Report, g *side) []Finding {
 	lackingDisk := importer.Memory{Groups: []*health.Facts{facts}}.LackingDisk(data)
 	text := fmt.Sprintf("the data needs %s, and the group's data limit is %s", bytesize.Format(needed), bytesize.Format(room))
 	raise := func(bytes int64) string { // the data grows
-		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, sizing.LevelOf(g.info["feature_level"]))>>20+1)
+		return fmt.Sprintf("start each member with --max-memory %dMiB or more", sizing.Needed(bytes+bytes/8, release.Current)>>20+1)
 	}
 	switch {
 	case needed > room && facts.MayUseDisk() && data.Memory-data.Sparable <= room:

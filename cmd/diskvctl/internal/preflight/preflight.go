@@ -152,7 +152,7 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 	if !m.SkipData {
 		data := readData(ctx, &m, from, to)
 		r.add("data", data.summary(), data.findings)
-		if data.whole && target.info["data_room"] != "" { // an older release lacks it
+		if data.whole {
 			r.add("memory", "", examineMemory(&data.Report, target))
 		}
 	}

@@ -56,8 +56,8 @@ func TestSourceHasAllItsObstaclesListed(t *testing.T) {
 }
 
 func TestGroup(t *testing.T) {
-	requireFindings(t, examineGroup(server("service=plain feature_level=0.3 db0=keys=1 source_state=streaming", nil)))
-	requireFindings(t, examineGroup(server("service=sharded feature_level=0.2 db3=keys=1", nil)), "^STOP .*plain", "^STOP .*level 0.2", "^WARN .*keys of its own")
+	requireFindings(t, examineGroup(server("service=plain db0=keys=1 source_state=streaming", nil)))
+	requireFindings(t, examineGroup(server("service=sharded db3=keys=1", nil)), "^STOP .*plain", "^WARN .*keys of its own")
 }
 
 func TestMemory(t *testing.T) {
@@ -95,8 +95,6 @@ func TestSettings(t *testing.T) {
 		"option set databases 32$", "CONFIG SET maxmemory 9$", "CONFIG SET notify-keyspace-events AE$")
 	deep, old := with("json-auto-create-deep-paths yes"), with("a b")
 	requireFindings(t, examineSettings(deep, old), "^WARN .*json-auto-create-deep-paths yes.*after the switch")
-	old.info["feature_level"] = "0.4"
-	requireFindings(t, examineSettings(deep, old), "^STOP .*json-auto-create-deep-paths yes.*upgrade finish")
 	requireFindings(t, examineSettings(server("", nil), with("a b")), "^STOP it does not answer CONFIG GET")
 }
 

@@ -9,7 +9,6 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 )
 
 const useImport = "stop its writers, and use diskvctl import"
@@ -31,9 +30,6 @@ func examineSource(s *side, user string) (all []Finding) {
 func examineGroup(g *side) (all []Finding) {
 	if g.info["service"] != "plain" {
 		all = append(all, found(Stop, "move to a plain group, and then run diskvctl cluster create; or "+useImport, "only a plain group can follow a source"))
-	}
-	if level := g.info["feature_level"]; release.Lacks(level, release.Switchover) {
-		all = append(all, found(Stop, "see diskvctl upgrade status", "it has feature level %s, and a move needs %v", level, release.Switchover))
 	}
 	if g.info["source_state"] == "" && slices.ContainsFunc(slices.Collect(maps.Keys(g.info)), isDatabase) {
 		all = append(all, found(Warn, "check --addr, and give migrate start --overwrite", "it has keys of its own, which the copy replaces"))

@@ -8,7 +8,6 @@ import (
 
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/redis/deeppaths"
-	"diskv/internal/release"
 	"diskv/internal/sys/input"
 )
 
@@ -57,7 +56,8 @@ func examineSettings(source, target *side) (all []Finding) {
 		values[i] = remote.Pairs(reply)
 	}
 	if values[0][deeppaths.Parameter] == "yes" {
-		all = append(all, deepPathsFinding(target))
+		all = append(all, found(Warn, "before the switch, make the applications create each object of a path",
+			"the source has %s yes: the group follows such writes, but after the switch they create nothing, and get nil", deeppaths.Parameter))
 	}
 	for _, p := range settings {
 		wanted, named := values[0][p.name]
@@ -69,13 +69,4 @@ func examineSettings(source, target *side) (all []Finding) {
 		all = append(all, found(Warn, remedy, "%s is %q at the source, and %q in the group", p.name, wanted, present))
 	}
 	return all
-}
-
-// deepPathsFinding is that of a source whose JSON edits create the missing objects of their paths.
-func deepPathsFinding(target *side) Finding {
-	if release.Lacks(target.info["feature_level"], release.DeepPaths) {
-		return found(Stop, "run diskvctl upgrade finish", "the source has %s yes, and the group cannot follow such writes yet", deeppaths.Parameter)
-	}
-	return found(Warn, "before the switch, make the applications create each object of a path",
-		"the source has %s yes: the group follows such writes, but after the switch they create nothing, and get nil", deeppaths.Parameter)
 }

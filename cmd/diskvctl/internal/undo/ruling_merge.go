@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"diskv/cmd/internal/cli"
-	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -111,10 +110,7 @@ func (e *entry) mergesInPart() bool { return e.lost != nil && e.lost.leftOut+e.t
 
 // obstacleToMerge returns the next step if a key cannot be merged yet, or nothing.
 func (u *Undo) obstacleToMerge(e *entry) remark {
-	owner := u.view.owners[e.shard]
 	switch {
-	case needsDraft(e.lostType) && owner != nil && release.Lacks(owner.facts.Level, release.Merges):
-		return say("--merge of a %v needs feature level %v: see diskvctl upgrade status", e.lostType, release.Merges)
 	case e.lacksTime(u.view.localTime(e.deadline)):
 		return say("its lost elements expire too soon for a merge, at %s; "+adviceInto, Date(time.UnixMilli(e.deadline)))
 	case e.shortensLife() && e.unit != nil && !u.Partial: // the other keys of its write may have the only other copy

@@ -163,11 +163,7 @@ const memberTimeout = 5 * time.Second
 func (t *target) ask(ctx context.Context, member string) (*liveGroup, error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	// After a read, the member has every acknowledged slot. Feature level 0.2 lacks the one that every user may send.
-	_, err := t.client.Ask(ctx, member, "DISKV.SERVED")
-	if verdict.CodeOf(err) == "ERR" {
-		_, err = t.client.Ask(ctx, member, "DBSIZE")
-	}
+	_, err := t.client.Ask(ctx, member, "DISKV.SERVED") // after this read, the member has every acknowledged slot
 	if err != nil {
 		return nil, err
 	}

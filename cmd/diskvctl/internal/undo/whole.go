@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"diskv/cmd/internal/cli"
-	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -47,8 +46,6 @@ func (w *writer) obstacle(part []*entry) error {
 		return errors.New("they are in several shards")
 	case spansDatabases(part) && slices.ContainsFunc(part, func(e *entry) bool { return e.merges }):
 		return errors.New("a merge cannot span databases") // a mark names a merged key without its database
-	case w.mayFailInPart(part):
-		return fmt.Errorf("their transaction needs feature level %v", release.WholeRestores)
 	}
 	return nil
 }
@@ -74,16 +71,6 @@ func (w *writer) bytesInTransaction(e *entry) int {
 		return size + payloadGrowth*e.before.Bytes()
 	}
 	return size + e.before.Bytes()
-}
-
-// mayFailInPart reports whether one command of a transaction for some keys may fail, while the others execute. A client
-// can change the type of a key that merges, a cache can evict a draft, and a login may lack the right to SELECT.
-func (w *writer) mayFailInPart(part []*entry) bool {
-	owner := w.view.owners[part[0].shard]
-	if owner == nil || !release.Lacks(owner.facts.Level, release.WholeRestores) {
-		return false
-	}
-	return spansDatabases(part) || slices.ContainsFunc(part, func(e *entry) bool { return e.merges || owner.facts.Memory.Evicts && w.hasDraft(e) })
 }
 
 // checkUnit refuses the keys of a unit that could return in part, unless the operator has accepted that.
