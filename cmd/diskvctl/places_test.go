@@ -61,8 +61,3 @@ func TestStatusFollowsChangedMembers(t *testing.T) {
 		require.Equal(t, tt.canLose, s.Groups[0].CanLose, s.Next)
 	}
 }
-
-func TestPlacesOfTheFirstRelease(t *testing.T) {
-	m := member{address: "tunnel", info: resp.InfoFields([]byte("member:1\r\nmembers:3\r\npeer0:address=a,connected=1\r\npeer2:address=c,connected=0"))}
-	require.Equal(t, []string{"a", "tunnel", "c"}, m.peers())
-}

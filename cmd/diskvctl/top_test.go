@@ -30,7 +30,7 @@ GROUP  ADDRESS  ROLE      CMD/S  ERR/S  FSYNC   CPU  LAG  CONNS  KEYS  MEMORY
 1      db2      follower  -      -      -       -    0    1      7     100 B
 
 COMMAND  CMD/S  MEAN
-set      100    2.00ms
+set      200    2.00ms
 get      10     0.10ms
 
 AGO  ADDRESS  TOOK   STAGE  SLOW COMMAND

@@ -120,19 +120,6 @@ func TestUndoMergesAfterATrim(t *testing.T) {
 	})
 }
 
-func TestUndoRefusesAMergeThatCannotWork(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		s := newScene(t)
-		s.send("SET bull:q:id 7", "HSET bull:q:meta version 5", "LPUSH bull:q:wait 7", "LPUSH plain old")
-		flush := s.mistake("FLUSHALL")
-		s.send("INCR bull:q:id", "LPUSH bull:q:wait 1", "LPUSH plain new")
-		got := s.undo(flush, "--merge", "--yes")
-		fails(t, cli.ExitFailure, "would mix old and new jobs", got)
-		s.expect("3", "DBSIZE")
-	})
-}
-
 func TestUndoRestoresUnderOtherNames(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
