@@ -188,7 +188,7 @@ var ofProxy = []mutation{
 		"if cmd.verb == publish {", "if cmd.verb == publish && !MUTANT {",
 		sidecar, "TestAPublisherReturnsWhenItPauses"},
 	{"a stopping proxy drops the reply to a move", "internal/redis/proxy/stopping.go",
-		"case !cmd.write || !cmd.mayHaveRun():", "case !cmd.write || !cmd.mayHaveRun() || MUTANT:",
+		"return !c.write || !c.mayHaveRun() ||", "return MUTANT || !c.write || !c.mayHaveRun() ||",
 		sidecar, "TestAStoppingProxyDeliversTheJobsThatCannotReturn"},
 	{"a member returns a job that the proxy can still fetch", "server/internal/pipeline/refund.go",
 		"!b.keptForProxy() {", "!b.keptForProxy() || MUTANT {",
