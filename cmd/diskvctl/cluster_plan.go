@@ -78,17 +78,16 @@ func (cr *creation) plan(ctx context.Context) (*creationPlan, error) {
 	})
 	called := make(map[string]bool)
 	for i, a := range answers {
-		switch {
-		case a.err == nil:
-			p.add(a.check)
-			for name := range resp.InfoFields(a.stats.Str) {
-				called[strings.TrimPrefix(name, "cmdstat_")] = true
-			}
-		default:
+		if a.err != nil {
 			p.Notes = append(p.Notes, fmt.Sprintf("the reads at %s are not in this report: %v", p.reached[i], a.err))
 			if a.mayRun && !p.Sharded {
 				p.silent = append(p.silent, p.reached[i])
 			}
+			continue
+		}
+		p.add(a.check)
+		for name := range resp.InfoFields(a.stats.Str) {
+			called[strings.TrimPrefix(name, "cmdstat_")] = true
 		}
 	}
 	if p.Servers == nil && len(p.Obstacles) == 0 {
