@@ -111,6 +111,18 @@ func (a *app) configure(name, value string) {
 	a.dial(a.stage.leader.Addr).do(cmd("CONFIG SET", name, value).gets("OK"))
 }
 
+// stopMembers closes the connections, and stops the members.
+func (a *app) stopMembers() {
+	a.close()
+	a.must(a.stage.group.Stop(a.ctx))
+}
+
+// startMembers starts them again with further flags. Their counters begin anew, and so does the measurement.
+func (a *app) startMembers(flags ...string) {
+	a.must(a.stage.startAgain(a.ctx, flags...))
+	a.measure()
+}
+
 // awaitBlocked waits until a member has n blocked clients.
 func (a *app) awaitBlocked(n int) {
 	a.must(process.Await(a.ctx, "blocked clients", func() error {

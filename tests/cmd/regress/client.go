@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"net"
 	"runtime"
 	"time"
@@ -17,10 +18,11 @@ const (
 
 // client is a connection of a program. Like the methods of testing.T, its methods end the calling goroutine after a failure.
 type client struct {
-	app    *app
-	conn   net.Conn
-	in     *resp.ReplyReader
-	digest uint32 // of the replies that are left to the releases
+	app     *app
+	conn    net.Conn
+	in      *resp.ReplyReader
+	digest  uint32        // of the replies that are left to the releases
+	timeout time.Duration // replaces replyTimeout
 }
 
 // do sends one pipeline, checks all its replies, and returns the last. Like redis-py, it sends everything before it reads.
@@ -28,6 +30,14 @@ func (c *client) do(parts ...commands) resp.Value {
 	pipeline := join(parts...)
 	c.send(pipeline)
 	return c.receive(pipeline)
+}
+
+// try sends one command, and returns its reply unchecked.
+func (c *client) try(command commands) resp.Value {
+	c.send(command)
+	reply, err := c.in.ReadReply()
+	c.app.must(err)
+	return reply
 }
 
 // load loads a script, and returns its SHA.
@@ -41,7 +51,7 @@ func (c *client) write(encoded []byte) {
 	if c.app.concurrent {
 		c.app.slack.Add(1)
 	}
-	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout)) // the write reports a closed connection
+	_ = c.conn.SetDeadline(time.Now().Add(cmp.Or(c.timeout, replyTimeout))) // the write reports a closed connection
 	if _, err := c.conn.Write(encoded); err != nil {
 		c.app.abort("sending has failed: %v", err)
 	}
@@ -49,7 +59,7 @@ func (c *client) write(encoded []byte) {
 
 // receive checks the replies of a pipeline, and returns the last. It notes every failure, so that one cannot hide another.
 func (c *client) receive(pipeline commands) (reply resp.Value) {
-	_ = c.conn.SetDeadline(time.Now().Add(replyTimeout)) // the read reports a closed connection
+	_ = c.conn.SetDeadline(time.Now().Add(cmp.Or(c.timeout, replyTimeout))) // the read reports a closed connection
 	failed := false
 	for _, command := range pipeline {
 		name := command.words[0]
@@ -58,7 +68,8 @@ func (c *client) receive(pipeline commands) (reply resp.Value) {
 		if err != nil {
 			c.app.abort("%s got no reply: %v", name, err)
 		}
-		if err := errorIn(reply); err != nil {
+		_, expectsError := command.want.(refusal)
+		if err := errorIn(reply); err != nil && !expectsError {
 			c.app.fail("%s got the error %v", name, err)
 			failed = true
 		} else if !matches(reply, command.want, &c.digest) {

@@ -14,9 +14,12 @@
 // members have 512 MiB, and are empty or a full cache. Each run of a case gets new processes, so it does not depend on other
 // cases. A script fills a cache within the members, which keeps that cheap.
 //
+// A program may bring its members into a rare state itself: a low disk, the limit on clients, or values that are only on disk.
+// It may also run the diskvctl and the diskvlog of their build, whose CPU time then counts.
+//
 // These are findings:
 //
-//   - an error or a wrong reply, also if the releases have it too;
+//   - an unexpected error, a wrong reply or a failed tool, also if the releases have it too;
 //   - another reply than a release has given, where the program names no reply;
 //   - over 1.5 times the slots, bytes in the log, CPU time or elapsed time of the better release, beyond a floor;
 //   - a member whose RssAnon exceeds its --max-memory.
@@ -44,7 +47,8 @@
 //	}},
 //
 // Each call of do is one pipeline. Name the right reply with gets, or leave it to the comparison with the releases. A reply that
-// depends on time or chance needs gets, with a rule such as anything. Then record the counts, also after a change of a program:
+// depends on time or chance needs gets, with a rule such as anything. An expected error is a refusal("MISCONF").
+// Then record the counts, also after a change of a program:
 //
 //	make regress-record RUN=page-views
 package main

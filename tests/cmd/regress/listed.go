@@ -5,6 +5,8 @@ package main
 // An accepted entry is a cost that safety needs. It goes when the releases have that cost too.
 var listed = []entry{
 	{status: accepted, program: "leaderboard-scores", on: leader | fullNode, aspects: []aspect{logBytes}, factor: 3, reason: loggedReads},
+	{status: known, program: "cold-sliding-sessions", on: follower, aspects: []aspect{failure}, text: "cold reads at the program's member and [1-9]",
+		reason: "The EXPIRE behind a GET sends that read through the log, so every member loads the value."},
 }
 
 const loggedReads = "A read goes through the log if a later write of its pipeline may change its key. Otherwise that write could delete a value unread."

@@ -26,7 +26,7 @@ const (
 type costs struct {
 	slots    int64
 	logBytes int64         // at the leader
-	cpu      time.Duration // of all members and the proxy
+	cpu      time.Duration // of all members, the proxy and the tools
 	elapsed  time.Duration // until the program's end
 }
 
@@ -87,7 +87,8 @@ type meter struct {
 	stage  *stage
 	begun  time.Time
 	before costs
-	peak   atomic.Int64 // also during the preparation, because the limit always holds
+	tools  time.Duration // the CPU time of the tools so far
+	peak   atomic.Int64  // also during the preparation, because the limit always holds
 }
 
 func (m *meter) restart(ctx context.Context) (err error) {
@@ -112,6 +113,7 @@ func (m *meter) total(ctx context.Context) (total costs, _ error) {
 	if err := s.group.AwaitField(ctx, "rdb_bgsave_in_progress", "0"); err != nil {
 		return total, err
 	}
+	total.cpu = m.tools
 	for _, p := range s.processes() {
 		cpu, err := cpuTime(p.PID())
 		if err != nil {
@@ -134,7 +136,7 @@ func (m *meter) total(ctx context.Context) (total costs, _ error) {
 // watchMemory follows the peak of the members until ctx ends.
 func (m *meter) watchMemory(ctx context.Context) {
 	for process.Sleep(ctx, memoryInterval) {
-		for _, member := range m.stage.group.Members {
+		for _, member := range m.stage.members() {
 			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", member.PID())) // stage.crash reports a member that has ended
 			if kib, err := numberAfter(string(status), "RssAnon:"); err == nil {
 				m.peak.Store(max(m.peak.Load(), kib<<10))

@@ -10,10 +10,11 @@ const mib = 1 << 20
 
 // program is the work of one application or library.
 type program struct {
-	name   string
-	on     setting // each of these gives a case
-	memory int64   // --max-memory of the members; the default is 512 MiB
-	run    func(*app)
+	name     string
+	on       setting // each of these gives a case
+	memory   int64   // --max-memory of the members; the default is 512 MiB
+	archived bool    // the members keep a continuous backup in [stage.archive]
+	run      func(*app)
 }
 
 func (p program) memoryLimit() int64 { return cmp.Or(p.memory, 512*mib) }
@@ -22,6 +23,7 @@ func (p program) memoryLimit() int64 { return cmp.Or(p.memory, 512*mib) }
 var programs = slices.Concat(
 	queuePrograms, streamPrograms, sessionPrograms, lockPrograms, limiterPrograms, cachePrograms, rankingPrograms,
 	importPrograms, pipelinePrograms, messagePrograms, scriptPrograms, largePrograms, poolPrograms,
+	lowDiskPrograms, clientLimitPrograms, coldPrograms, toolPrograms,
 )
 
 // setting says where a program connects, and whether the members are a full cache. It is one bit, or a set of them.

@@ -12,6 +12,9 @@ import (
 // asReleased stands for the reply that the releases give.
 type asReleased struct{}
 
+// refusal is the beginning of an error that a program expects.
+type refusal string
+
 // rule judges a reply that depends on time, chance or other clients.
 type rule func(resp.Value) bool
 
@@ -28,7 +31,7 @@ func ofLength(n int) rule { return func(v resp.Value) bool { return len(v.Elems)
 func list(elements ...any) []any { return elements }
 
 // matches reports whether a reply is right, and adds the parts that are left to the releases to the digest.
-// want is nil, an int, a string, a []string, a [list], a [rule] or [asReleased].
+// want is nil, an int, a string, a []string, a [list], a [rule], a [refusal] or [asReleased].
 func matches(got resp.Value, want any, digest *uint32) bool {
 	switch want := want.(type) {
 	case nil:
@@ -43,6 +46,8 @@ func matches(got resp.Value, want any, digest *uint32) bool {
 		return elementsMatch(got, want, digest)
 	case rule:
 		return want(got)
+	case refusal:
+		return got.Err() != nil && strings.HasPrefix(string(got.Str), string(want))
 	case asReleased:
 		*digest = crc32.Update(*digest, crc32.IEEETable, resp.AppendValue(nil, got))
 		return true

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"sync"
 
 	"diskv/tests/support/process"
 )
@@ -18,7 +20,11 @@ type stage struct {
 	leader  *process.Member
 	sidecar *process.Sidecar // nil without a proxy
 
-	dir string
+	dir     string
+	build   build
+	setting setting
+
+	restarting sync.Mutex // guards the processes of the members against other goroutines than that of the program
 }
 
 // startStage starts empty members, and a proxy if the setting has one.
@@ -27,15 +33,18 @@ func startStage(ctx context.Context, b build, c testCase) (*stage, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stage{dir: dir}
-	if err := s.start(ctx, b, c); err != nil {
+	s := &stage{dir: dir, build: b, setting: c.setting}
+	if err := s.start(ctx, c); err != nil {
 		return nil, errors.Join(fmt.Errorf("start %s for %v: %w", b.server(), c, err), s.close())
 	}
 	return s, nil
 }
 
-func (s *stage) start(ctx context.Context, b build, c testCase) error {
-	o := process.Options{Dir: s.dir, Binary: b.server(), Args: []string{"--max-memory", fmt.Sprint(c.memoryLimit())}}
+func (s *stage) start(ctx context.Context, c testCase) error {
+	o := process.Options{Dir: s.dir, Binary: s.build.server(), Args: []string{"--max-memory", fmt.Sprint(c.memoryLimit())}}
+	if c.archived {
+		o.Args = append(o.Args, "--archive", s.archive())
+	}
 	if c.setting.in(anyNode) {
 		o.Size, o.Alone = 1, true
 	}
@@ -44,32 +53,69 @@ func (s *stage) start(ctx context.Context, b build, c testCase) error {
 		return err
 	}
 	s.group = cluster.Groups[0]
-	s.leader, err = s.group.Leader(ctx)
-	if err != nil {
-		return err
-	}
-	s.addr = s.leader.Addr
-	switch {
-	case c.setting.in(anyFollower):
-		other := slices.IndexFunc(s.group.Members, func(m *process.Member) bool { return m != s.leader })
-		s.addr = s.group.Members[other].Addr
-	case c.setting.in(anyProxy):
+	if c.setting.in(anyProxy) {
 		s.sidecar, err = s.group.StartSidecar(ctx)
 		if err != nil {
 			return err
 		}
+	}
+	return s.findLeader(ctx)
+}
+
+// findLeader waits for a leader, and chooses the address for the program's connections.
+func (s *stage) findLeader(ctx context.Context) (err error) {
+	s.leader, err = s.group.Leader(ctx)
+	if err != nil {
+		return err
+	}
+	switch {
+	case s.setting.in(anyFollower):
+		other := slices.IndexFunc(s.group.Members, func(m *process.Member) bool { return m != s.leader })
+		s.addr = s.group.Members[other].Addr
+	case s.setting.in(anyProxy):
 		s.addr = s.sidecar.Addr
+	default:
+		s.addr = s.leader.Addr
 	}
 	return nil
 }
 
-// processes returns the members and the proxy.
-func (s *stage) processes() (all []*process.Child) {
+// startAgain starts the stopped members with further flags, and waits until they are ready.
+func (s *stage) startAgain(ctx context.Context, flags ...string) (err error) {
+	s.restarting.Lock()
+	for _, m := range s.group.Members {
+		err = errors.Join(err, m.Start(flags...))
+	}
+	s.restarting.Unlock()
+	if err != nil {
+		return err
+	}
+	if err := s.group.Ready(ctx); err != nil {
+		return err
+	}
+	return s.findLeader(ctx)
+}
+
+// path returns the name of a file that goes with the stage.
+func (s *stage) path(name string) string { return filepath.Join(s.dir, name) }
+
+func (s *stage) archive() string { return s.path("archive") }
+
+// members returns the present processes of the members.
+func (s *stage) members() (all []*process.Child) {
+	s.restarting.Lock()
+	defer s.restarting.Unlock()
 	if s.group != nil {
 		for _, m := range s.group.Members {
 			all = append(all, m.Child)
 		}
 	}
+	return all
+}
+
+// processes returns the members and the proxy.
+func (s *stage) processes() []*process.Child {
+	all := s.members()
 	if s.sidecar != nil {
 		all = append(all, s.sidecar.Child)
 	}
