@@ -3,6 +3,7 @@ package server_test
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -96,5 +97,17 @@ func TestNoSaveSucceedsBesideAStaleDump(t *testing.T) {
 			require.Equal(t, "OK", c.do("SAVE"))
 			require.Contains(t, c.text("INFO persistence"), "rdb_last_bgsave_status:ok")
 		}
+	})
+}
+
+func TestANodeWhoseOnlyKeyCameInPiecesRestartsBesideADump(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, func(o *server.Options) { o.Replica.PieceBytes = 4 << 10 })
+		dial(t, g.Addrs[0]).eventually("SET k "+strings.Repeat("v", 20_000), "OK", true)
+		g.Stop(0)
+		leaveDump(t, g.Options[0].Dir, "dump.rdb")
+		g.Run(0)
+		dial(t, g.Addrs[0]).eventually("STRLEN k", "20000", true)
 	})
 }

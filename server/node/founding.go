@@ -49,10 +49,11 @@ func (n *Node) checkEmptyStore() error {
 
 // mayCreateKeys reports whether a logged command comes from a client, and not from the member itself.
 func mayCreateKeys(logged []byte) bool {
-	if _, body, ok := origin.Cut(logged); ok {
-		logged = body
+	head, body, _ := origin.Cut(logged)
+	if head.Kind == origin.Whole { // the end of a command in pieces
+		return true
 	}
-	c, err := kv.DecodeCommand(logged)
+	c, err := kv.DecodeCommand(body)
 	return err == nil && c.User != kv.Member
 }
 
