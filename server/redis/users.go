@@ -20,7 +20,6 @@ func (srv *Server) watchUsers() {
 	for {
 		r := srv.users.Roster()
 		if r.Loaded && r != enforced {
-			srv.handlers.CloseBeyondReach(enforced, r)
 			enforced = r
 			srv.handlers.CloseRevoked()
 		}

@@ -50,15 +50,6 @@ func (u *User) Accepts(hash string) bool {
 	return u.noPassword || found == 1
 }
 
-// AcceptsAllOf reports whether each login of an earlier version of the user still works.
-func (u *User) AcceptsAllOf(earlier *User) bool {
-	if earlier == nil || !earlier.on {
-		return true
-	}
-	isRefused := func(hash string) bool { return !u.Accepts(hash) }
-	return !slices.ContainsFunc(earlier.hashes, isRefused) && (!earlier.noPassword || u.Accepts(""))
-}
-
 // NoPassword reports whether the user has the flag nopass.
 func (u *User) NoPassword() bool { return u.noPassword }
 

@@ -3,7 +3,6 @@ package handlers
 import (
 	"diskv/internal/redis/resp"
 	"diskv/kv"
-	"diskv/server/internal/auth"
 	"diskv/server/internal/command"
 )
 
@@ -14,19 +13,6 @@ func authCommand(c *Client, args [][]byte) {
 		return
 	}
 	c.okUnless(c.session.LogIn(args[0], args[1:]))
-}
-
-// CloseBeyondReach closes the connections of each user that has lost a password, if the group has left its cluster. It still
-// forwards for them, but the cluster has forgotten it, so no CLIENT KILL there can do that.
-func (m *Member) CloseBeyondReach(before, now *auth.Roster) {
-	if before == nil || !m.Router.View().OutsideCluster() {
-		return
-	}
-	for _, c := range m.clients.all() {
-		if name := c.session.Shown().User; !c.session.FromMember() && !now.Get(name).AcceptsAllOf(before.Get(name)) {
-			c.conn.HangUp()
-		}
-	}
 }
 
 // CloseRevoked closes the connections that have lost their user or a subscribed channel.

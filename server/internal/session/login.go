@@ -89,7 +89,9 @@ func (s *Session) Become(r *auth.Roster, u *acl.User) {
 	if u != nil && u.Name != acl.Default {
 		s.State.User, s.State.UserBorn = u.Name, kv.BirthOf(u)
 	}
+	s.State.byPassword = u != nil && !l.member
 	if anonymous {
+		s.State.passwordHash = ""
 		atomicptr.Store(&s.unconfirmed, nil)
 	}
 	if anonymous && u != nil {
@@ -276,6 +278,7 @@ func (s *Session) LogIn(commandName []byte, credentials [][]byte) (refusal strin
 	case shut != "" && s.login.user == nil:
 		return shut
 	case u.Accepts(hash) && !needless:
+		s.State.passwordHash = hash
 		s.Become(r, u)
 		s.recordLogin(begun, hash)
 		s.awaitsConfirmation()
@@ -299,6 +302,10 @@ func (s *Session) revoked() (revoked bool) {
 	}
 	u := s.realm.Users.Roster().Get(state.User)
 	if u == nil || kv.BirthOf(u) != state.UserBorn {
+		return true
+	}
+	// A group that has left its cluster still forwards for its clients, but no CLIENT KILL of the cluster reaches them.
+	if state.byPassword && s.realm.Router.View().OutsideCluster() && !u.Accepts(state.passwordHash) {
 		return true
 	}
 	if s.settle() == refuted && (s.Subscribed() || state.Monitor || state.Tracking.On) {

@@ -31,6 +31,9 @@ type State struct {
 	Redirects           bool // CLIENT CAPA REDIRECT
 	Tracking            TrackingMode
 
+	byPassword   bool   // it has a login, and not by the cluster secret
+	passwordHash string // of that login; empty without a password
+
 	queued      int           // commands since MULTI, which counts too; 0: no transaction
 	queuedBytes int           // their memory
 	watched     *[]kv.Watched // nil: none
