@@ -36,6 +36,9 @@ func (rt *Router) followLevel(ctx context.Context) {
 	rt.node.Post(func(r *replica.Replica) {
 		r.LimitLevel(max(limit, release.Floor))
 		rt.node.Loop().SetClusterLevel(limit)
+		if beginning && limit == 0 { // or each request would wait for the shardmasters, even the first password
+			r.BeginAt(release.Floor)
+		}
 	})
 }
 
