@@ -9,7 +9,6 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
-	"diskv/shard"
 )
 
 // A rider can fail after the write behind it is in the log. If that write deletes its key, the value is gone. So a member logs
@@ -83,19 +82,6 @@ func (p *Prepared) MayBeLogged(level release.Level) bool {
 		return true
 	}
 	return narrow && p.spec.Name != "lcs"
-}
-
-// NamedBytes returns the number of keys that a command names, and the size of their values. It is not meant for embedding.
-func (s *Store) NamedBytes(p *Prepared) (keys int, size int64) {
-	p.Footprint(func(key []byte) {
-		keys++
-		if data := s.space.DBs[p.Command.DB].Shards[shard.Of(key)]; data != nil {
-			if it, found := data.Lookup(key); found {
-				size += int64(it.ValueLen())
-			}
-		}
-	})
-	return keys, size
 }
 
 // exceededLimit reports whether a command was undone for a limit that Redis does not have. A script or a transaction may have been

@@ -9,11 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/internal/sys/conf"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 func directives(t *testing.T, content string) func(*server.Options) {
@@ -174,11 +172,5 @@ func TestUsersStayInTheirDatabases(t *testing.T) {
 		}
 		require.Contains(t, c.do("SELECT 16"), "out of range")
 		require.Contains(t, c.do("INFO stats"), "acl_access_denied_db:11")
-
-		old := startGroup(t, 1, inproc.Supporting(release.First))
-		require.Equal(t, "OK", old.dial(0).do("SET k v"))
-		old.Upgrade(release.Current)
-		require.Regexp(t, "needs feature level 0.2.*diskvctl upgrade finish", old.dial(0).do("ACL SETUSER u (db=1 +get)"))
-		require.Equal(t, "OK", old.dial(0).do("ACL SETUSER u +@all -module -script|debug"))
 	})
 }

@@ -27,7 +27,7 @@ func TestConfigTakesUnitsAndKeepsItsForms(t *testing.T) {
 		require.Equal(t, "OK", c.do("CONFIG REWRITE"))
 		content, err := os.ReadFile(path)
 		require.NoError(t, err)
-		require.Equal(t, "maxmemory 50331648\ntcp-keepalive 60\nmax-copy-throughput 52428800\ncommand-time-limit 30000\n", string(content))
+		require.Equal(t, lines+"max-copy-throughput 52428800\ncommand-time-limit 30000\n", string(content))
 
 		require.Contains(t, c.do("DISKV.OPTION maxmemory 1gb"), "send CONFIG SET to any member")
 		require.Contains(t, c.do("DISKV.OPTION archives x"), "give one of archive, archive-retention,")

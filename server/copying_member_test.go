@@ -66,9 +66,10 @@ func TestAMemberWithoutStateKnowsThatItLacksTheSettings(t *testing.T) {
 		g.dropLog(t, 0, 1, 2)
 		stateless := g.makeStateless(t)
 		requireShown(t, g.dial(stateless), "command-time-limit", "30000")
-		for _, line := range []string{"HEXPIRE h 1 FIELDS 1 f", "CONFIG SET command-time-limit 1s", "CONFIG REWRITE", "DISKV.OPTION databases 20", "AUTH app secret"} {
+		for _, line := range []string{"CONFIG SET command-time-limit 1s", "CONFIG REWRITE", "DISKV.OPTION databases 20", "AUTH app secret"} {
 			require.Contains(t, g.dial(stateless).do(line), "-LOADING this member copies", line)
 		}
+		require.Equal(t, "[-2]", g.dial(stateless).do("HEXPIRE h 1 FIELDS 1 f"), "each group has the commands of the floor")
 		require.Contains(t, g.dial(stateless).do("PSYNC ? -1"), "-NOMASTERLINK this member copies")
 	})
 }

@@ -37,6 +37,21 @@ func (n *Node) ApplyAlone(words ...string) error {
 	})
 }
 
+// ProposeFirstForm logs a command at a leader in the form of release 0.1, and returns its reply.
+func (n *Node) ProposeFirstForm(words ...string) string {
+	c := kv.Command{MaxValue: 1 << 20}
+	for _, w := range words {
+		c.Args = append(c.Args, []byte(w))
+	}
+	reply := make(replyChannel, 1)
+	n.node.Post(func(r *replica.Replica) { r.Propose(reply, c.Append(nil)) })
+	return <-reply
+}
+
+type replyChannel chan string
+
+func (c replyChannel) Finish(r replica.Reply) { c <- string(r.Data) }
+
 // Stall stops the event loop until resume is called. The member then learns nothing of its
 // group, and its connections go on with the outdated state.
 func (n *Node) Stall() (resume func()) {

@@ -22,7 +22,7 @@ const keptUnread = "-" + settle.ErrUnread
 
 func TestAnArchiveGetsEachDocumentThatItDeletes(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.Fifth, release.Sixth, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		bubble.Run(t, level.String(), func(t *testing.T) {
 			const documents, size = 44, 2_000_000 // their views exceed the memory of the readers
 			g := startGroup(t, 1, inproc.Supporting(level), func(o *server.Options) { o.MaxMemoryBytes = 256 << 20 })
@@ -59,7 +59,7 @@ func TestALongReadNeedsNoSpoolIfItsKeyIsDeletedNext(t *testing.T) {
 
 func TestALongReadBeforeADeletionHasNoTimeLimit(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.Sixth, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		bubble.Run(t, level.String(), func(t *testing.T) {
 			c := startGroup(t, 1, inproc.Supporting(level)).dial(0)
 			c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end", "0")
@@ -73,7 +73,7 @@ func TestALongReadBeforeADeletionHasNoTimeLimit(t *testing.T) {
 
 func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.Sixth, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		bubble.Run(t, level.String(), func(t *testing.T) {
 			g := startGroup(t, 1, inproc.Spilling, inproc.Supporting(level))
 			g.FillCold()
@@ -137,19 +137,5 @@ func TestNoPipelineDeletesWhatItsScriptHasFailedToRead(t *testing.T) {
 			require.Regexp(t, `^\d+$`, replies[2], "a write to another key runs")
 			time.Sleep(time.Second)
 		}
-	})
-}
-
-func TestAnEarlierLevelLogsTheReadsOfSmallValues(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.Sixth))
-		c := g.dial(0)
-		g.requireOneSlot(0, c, "RPUSH l a, LRANGE l 0 -1, DEL l, HSET h f v, HGETALL h, DEL h", `1, ["a"], 1, 1, ["f" "v"], 1`)
-
-		c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', string.rep('v', 40) .. i) end", "0")
-		require.Equal(t, "OK", c.do("CONFIG SET command-time-limit 100ms"))
-		read := "ZINTERCARD 100" + strings.Repeat(" taken", 100)
-		require.Equal(t, []string{"OK", "30000", "1"}, c.pipeline("RENAME visitors taken", read, "DEL taken"))
 	})
 }

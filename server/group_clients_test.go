@@ -36,7 +36,7 @@ func (c *conn) listed(filter, field string) (values []string) {
 func TestClientListAndKillCoverThePlainGroup(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 3, forwarding, inproc.Supporting(release.First)) // its followers use links
+		g := steadyGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.LeaderOnly = true }) // its followers use links
 		clients := g.named()
 		var ids []string
 		for _, c := range clients {
@@ -203,7 +203,7 @@ func (c *conn) awaitTraces(texts ...string) {
 
 func TestMonitorShowsEachCommandOfTheGroupOnce(t *testing.T) {
 	t.Parallel()
-	for _, level := range []release.Level{release.First, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		t.Run(level.String(), func(t *testing.T) {
 			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
@@ -132,19 +131,6 @@ func TestJoinerThatWouldHarmIsRefused(t *testing.T) {
 		status, err := g.Nodes[0].Status()
 		require.NoError(t, err)
 		require.Equal(t, 1, status.Membership.All().Size())
-	})
-}
-
-func TestOlderGroupKeepsItsFlags(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Joinable, inproc.Supporting(release.Second), func(o *server.Options) { o.Archive, o.Databases = t.TempDir(), 32 })
-		require.Contains(t, g.dial(0).do("DISKV.OPTION databases 4"), "needs feature level 0.3")
-		require.ErrorContains(t, g.TryRun(g.Spare(withoutSharedFlags)), "give --archive /")
-		g.stop(0)
-		withoutSharedFlags(&g.Options[0])
-		g.start(0)
-		require.Equal(t, `["archive" "" "databases" "16"]`, g.dial(0).do("CONFIG GET archive databases"))
 	})
 }
 

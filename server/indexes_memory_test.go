@@ -7,10 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 // createLargeIndex stores hashes of 16 KiB, and creates an index that has 16 copies of each.
@@ -55,39 +53,6 @@ func TestAPausedIndexOutlastsRestartsAndResumesWithMoreMemory(t *testing.T) {
 			}, patience, 50*time.Millisecond, "without any traffic")
 			require.Equal(t, "[30]", g.dial(i).do("FT.SEARCH i * LIMIT 0 0"))
 		}
-	})
-}
-
-func TestALeaderAtLevelThreeDropsAnIndexThatOutgrowsTheMembers(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.Third), func(o *server.Options) { o.MaxMemoryBytes = 16 << 20 })
-		c := g.dial(0)
-		createLargeIndex(t, c, 400)
-		require.Contains(t, c.do("FT.SEARCH i * LIMIT 0 0"), "no such index")
-		g.awaitLog(0, "SCHEMA v AS v0")
-		_, metrics := g.get(0, "/metrics")
-		require.Contains(t, metrics, "diskv_commands_over_limit_total 1\n")
-		g.stop(0)
-		g.start(0)
-		g.awaitReady()
-		require.Equal(t, []string{"400", "OK"}, g.dial(0).pipeline("DBSIZE", "SET k v"))
-	})
-}
-
-func TestALeaderAtLevelThreeKeepsAnIndexThatAMajorityCanHold(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 3, inproc.Supporting(release.Third), func(o *server.Options) { o.MaxMemoryBytes = 512 << 20 })
-		g.stop(2)
-		g.Options[2].MaxMemoryBytes = 128 << 20
-		g.start(2)
-		g.awaitReady()
-		time.Sleep(2 * time.Second)
-		c := g.dialLeader()
-		require.EqualValues(t, 64<<20, number(t, c.text("INFO memory"), "maxmemory"))
-		createLargeIndex(t, c, 345) // 92 MiB
-		require.Equal(t, "[345]", c.do("FT.SEARCH i * LIMIT 0 0"))
 	})
 }
 

@@ -12,11 +12,9 @@ import (
 
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 func (f *feedConn) expect(commands ...string) {
@@ -74,29 +72,6 @@ func TestAStandbyHasTheIndexesOfItsSource(t *testing.T) {
 		standby.do("SELECT 2")
 		await("FT.SEARCH a @u:{y} NOCONTENT", `[1 "d"]`)
 		require.Equal(t, `["i"]`, standby.do("FT._LIST"))
-	})
-}
-
-func TestAStandbyGetsIndexesOnceItsLevelHasRisen(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		source := startGroup(t, 1, func(o *server.Options) { o.Listen = "127.0.0.1:0" }).dial(0)
-		g := startGroup(t, 1, inproc.Supporting(release.Second))
-		g.Upgrade(release.Current)
-		standby, follow := g.dialLeader(), "REPLICAOF 127.0.0.1 "+resp.InfoFields([]byte(source.text("INFO server")))["tcp_port"]
-		source.do("FT.CREATE copied SCHEMA t TAG")
-		require.Equal(t, "OK", standby.do(follow))
-		awaitInfo(standby, "source_state:streaming")
-		source.pipeline("FT.CREATE early SCHEMA t TAG", "HSET d t x")
-		standby.eventually("EXISTS d", "1", true)
-		g.awaitLog(0, "take a new full copy")
-
-		g.finishUpgrade()
-		source.pipeline("FT.CREATE late SCHEMA t TAG", "JSON.SET j $ 7")
-		standby.eventually("JSON.GET j", `"7"`, true)
-		require.Equal(t, `["late"]`, standby.do("FT._LIST"))
-		standby.pipeline("REPLICAOF NO ONE", follow)
-		standby.eventually("FT._LIST", `["copied" "early" "late"]`, true)
 	})
 }
 

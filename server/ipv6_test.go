@@ -39,7 +39,7 @@ func TestIPv6AddressesHaveTheFormOfRedis(t *testing.T) {
 		require.Equal(t, bare, c.do("WATCH k"))
 		require.Equal(t, bare, c.do("GET k"), "WATCH is no command of diskv, although it becomes one")
 
-		// The members and the Go client of release 0.1 understand only brackets.
+		// Our own programs get brackets.
 		for _, first := range []string{"DISKV.FORWARDED", "DISKV.ROUTES", "DISKV.SESSION"} {
 			old := g.dial(g.follower())
 			old.do(first)

@@ -13,11 +13,9 @@ import (
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 // smallPieces makes commands above 16 KiB large.
@@ -25,17 +23,11 @@ func smallPieces(o *server.Options) { o.Forward, o.Replica.PieceBytes = true, 4<
 
 var manyPieces = strings.Repeat("0123456789", 20_000)
 
-func TestTheSecondLevelRaisesTheLimitOfValues(t *testing.T) {
+func TestTheLimitOfValuesFollowsTheMemory(t *testing.T) {
 	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.First), func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
-		require.Equal(t, "OK", g.dial(0).do("SET k v"))
-		g.Upgrade(release.Current)
+		g := startGroup(t, 1, func(o *server.Options) { o.MaxMemoryBytes = 9 * 16 << 20 })
 		c, value := g.dial(0), strings.Repeat("v", 8<<20+1)
-		require.Regexp(t, "^-ERR argument of 8388609 bytes exceeds the limit of 8388608 bytes.*diskvctl upgrade finish", c.args("SET", "k", value))
-		require.Equal(t, `["max-value-bytes" "8388608"]`, c.do("CONFIG GET max-value-bytes"))
-
-		g.finishUpgrade()
 		require.Equal(t, "OK", c.args("SET", "k", value))
 		require.Equal(t, `["max-value-bytes" "9437184"]`, c.do("CONFIG GET max-value-bytes"))
 		require.Equal(t, "9437184", c.do("SETRANGE k 9437183 x"))

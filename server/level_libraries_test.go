@@ -21,9 +21,8 @@ func TestARiseSavesTheLibrariesThatItDrops(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const picky = "#!lua name=picky\nif redis.REDIS_VERSION ~= '7.0.0' then missing() end redis.register_function('f', function() return 1 end)"
 		g := startGroup(t, 1, inproc.Supporting(release.First))
-		require.Equal(t, `"picky"`, g.dial(0).args("FUNCTION", "LOAD", picky))
+		require.Equal(t, "$5\r\npicky\r\n", g.nodes[0].ProposeFirstForm("FUNCTION", "LOAD", picky))
 		g.Upgrade(release.Current)
-		g.finishUpgrade()
 		g.awaitLog(0, "a function library fails to load at the new feature level")
 		awaitCount := func(want string) {
 			t.Helper()

@@ -20,7 +20,6 @@ import (
 	"diskv/replica"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 // loggedClients reads the entries that members apply, each without any earlier one.
@@ -146,17 +145,13 @@ func TestPipelineLogsItsClientOnce(t *testing.T) {
 	})
 }
 
-func TestClientsAreLoggedFromTheirLevelUnlessTurnedOff(t *testing.T) {
+func TestClientsAreLoggedUnlessTurnedOff(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {
 		log := newLoggedClients()
-		g := startGroup(t, 3, lagging, log.observe, inproc.Supporting(release.LoggedClients-1))
-		g.Upgrade(release.LoggedClients)
+		g := startGroup(t, 3, lagging, log.observe)
 		c := g.dial(g.follower())
 		require.Equal(t, "OK", c.do("CLIENT SETNAME private"))
-		log.await(t, c, "")
-		require.Zero(t, log.count("private"))
-		require.Eventually(t, func() bool { return g.dial(g.leader()).do("DISKV.UPGRADE FINISH")[0] != '-' }, patience, 50*time.Millisecond)
 		log.await(t, c, c.ownAddr()+" (private)")
 		c.await("OK", "CONFIG SET log-clients no")
 		for i := range 3 {

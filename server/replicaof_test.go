@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/sys/sockets"
 	"diskv/server"
 	"diskv/tests/support/bubble"
@@ -247,11 +246,6 @@ func TestReplicaOfRefusals(t *testing.T) {
 		require.Equal(t, "OK", c.do("ACL SETUSER default -replicaof"))
 		require.Contains(t, c.do(source.replicaOf()), "-NOPERM ")
 		require.Contains(t, c.text("INFO replication"), "role:master")
-
-		old := startGroup(t, 1, inproc.Supporting(release.First)).dial(0)
-		require.Contains(t, old.do(source.replicaOf()), "feature level 0.2")
-		require.Equal(t, "OK", old.do("REPLICAOF NO ONE"))
-		require.Equal(t, "OK", old.do("CONFIG SET masterauth x"))
 
 		sharded := groupOf(t, inproc.StartSharded(t, inproc.StartShardmasters(t, 1), 1, 1)).dial(0)
 		require.Contains(t, sharded.do(source.replicaOf()), "diskvctl import")

@@ -16,7 +16,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/shard"
@@ -139,18 +138,6 @@ func TestHugeRepliesKeepTheirPlaces(t *testing.T) {
 			}
 		})
 		require.GreaterOrEqual(t, slots, int64(3), "the store has sent writes back")
-	})
-}
-
-func TestPipelinesOfAnEarlierLevelHaveNoCountMarks(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.Fifth))
-		c := g.dial(0)
-		slots := g.slotsOf(0, func() {
-			require.Equal(t, strings.Repeat(`1, "1", "1", `, 9)+"nil", c.exchangeAll(strings.Repeat("INCR n, GET n, GETEX n PXAT 1, ", 9)+"GET n"))
-		})
-		require.GreaterOrEqual(t, slots, int64(2))
 	})
 }
 

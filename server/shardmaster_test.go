@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/datadir"
-	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
 	"diskv/server"
@@ -323,16 +322,4 @@ func TestClusterDescribesAPlainGroup(t *testing.T) {
 		require.True(t, strings.HasPrefix(c.do("CLUSTER SHARDS"), `[["slots" [0 16383] "nodes" [["id" "`+id+`" "ip"`))
 		require.Contains(t, c.text("CLUSTER INFO"), "cluster_known_nodes:3\r\ncluster_size:1\r\n")
 	})
-}
-
-// An earlier shardmaster would refuse that command in its log, and so differ from the others.
-func TestTheAddressesOfALeavingGroupWaitForTheirLevel(t *testing.T) {
-	t.Parallel()
-	for level, want := range map[release.Level]string{release.LeavingAddresses - 1: "^-ERR .* needs feature level 0.6", release.LeavingAddresses: "^0$"} {
-		bubble.Run(t, level.String(), func(t *testing.T) {
-			g := startGroup(t, 1, asShardmaster, inproc.Supporting(level))
-			g.awaitInfo(0, "feature_level:"+level.String())
-			require.Regexp(t, want, g.dial(0).do("DISKV.SHARDS READDRESS 1 7 a:1"))
-		})
-	}
 }

@@ -8,10 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 // impatient restarts a follower of a steady group with a short wait for the leader.
@@ -43,20 +41,15 @@ func (g *group) confirmed(i int, credentials string) (c *conn) {
 
 func TestOutdatedMemberGrantsNoRights(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct {
-		level   release.Level
-		edits   []string
-		refusal string
-	}{
-		"deleted":         {release.Current, []string{"ACL DELUSER fired"}, "-NOPERM"},
-		"demoted":         {release.Current, []string{"ACL SETUSER fired -@dangerous -set"}, "-NOPERM"},
-		"name used again": {release.Current, []string{"ACL DELUSER fired", "ACL SETUSER fired on >new ~* +@all"}, "-NOPERM"},
-		"deleted, at 0.1": {release.First, []string{"ACL DELUSER fired"}, "^-(NOPERM|CLUSTERDOWN)"},
+	for name, edits := range map[string][]string{
+		"deleted":         {"ACL DELUSER fired"},
+		"demoted":         {"ACL SETUSER fired -@dangerous -set"},
+		"name used again": {"ACL DELUSER fired", "ACL SETUSER fired on >new ~* +@all"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			bubble.Test(t, func(t *testing.T) {
-				g, target := steadyGroup(t, 3, secured, lagging, inproc.Supporting(c.level)), startOnPort(t)
+				g, target := steadyGroup(t, 3, secured, lagging), startOnPort(t)
 				f, root := g.impatient(), g.logIn(g.leader(), firstPassword)
 				require.Equal(t, []string{"OK", "OK", "OK"}, root.pipeline("SET secret v", "ACL SETUSER fired on >pw ~* +@all", "ACL SETUSER other on"))
 				host, port, err := net.SplitHostPort(target.nodes[0].Addr())
@@ -70,12 +63,12 @@ func TestOutdatedMemberGrantsNoRights(t *testing.T) {
 				}
 
 				g.stall(f)
-				root.pipeline(c.edits...)
+				root.pipeline(edits...)
 				for conn, line := range attempts {
 					require.NoError(t, conn.Send(strings.Fields(line)...))
 				}
 				for conn, line := range attempts {
-					require.Regexp(t, c.refusal, conn.receive(), line)
+					require.Regexp(t, "-NOPERM", conn.receive(), line)
 				}
 				require.Equal(t, []string{`"v"`, "OK", "nil", "OK", "1"},
 					root.pipeline("GET secret", "AUTH "+firstPassword, "ACL GETUSER backdoor", "SET grows 1", "ACL DELUSER other"))

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
@@ -30,7 +29,7 @@ func requireStandalone(t *testing.T, c *conn) {
 	require.NotRegexp(t, `\n(slave(\d|_r|_p)|master_host|master_link)`, info)
 }
 
-// requireOldReplies checks the replies of release 0.1 at a forwarding follower.
+// requireOldReplies checks the replies of a forwarding follower without standalone-replies.
 func requireOldReplies(t *testing.T, c *conn) {
 	t.Helper()
 	require.Contains(t, c.text("CLUSTER INFO"), "cluster_enabled:0\r\n")
@@ -61,16 +60,6 @@ func TestEveryMemberIsOneStandaloneServer(t *testing.T) {
 		requireOldReplies(t, follower)
 		require.Regexp(t, "^[12]$", follower.do("WAIT 1 0"))
 		require.Contains(t, leader.text("INFO replication"), "slave0:ip=")
-	})
-}
-
-func TestGroupOfTheFirstReleaseKeepsItsReplies(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 3, withForwarding, inproc.Supporting(release.First))
-		c := g.dial(g.follower())
-		requireOldReplies(t, c)
-		require.Contains(t, c.do("WAIT 1 0"), "-ERR WAIT cannot be used with replica instances.")
 	})
 }
 

@@ -11,10 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 	"diskv/tests/support/size"
 )
 
@@ -490,34 +488,29 @@ func TestRangesAreNotCached(t *testing.T) {
 // all of their replies, however large these are.
 func TestNoPushBetweenRepliesOfARun(t *testing.T) {
 	t.Parallel()
-	for level, lines := range map[release.Level][]string{
-		release.Fifth: {"DISKV.EXEC big 0 2 GET big 3 SET {big}c x", "DISKV.EXEC big 0 2 GET big 3 SET {big}d x"},
-		// From this level on, only riders have several large replies in one run.
-		release.CountedReplies: {"SET {big}c x", "GET big", "SET {big}d x", "GET big"},
-	} {
-		bubble.Run(t, fmt.Sprint(level), func(t *testing.T) {
-			g := startGroup(t, 1, inproc.Supporting(level))
-			big := strings.Repeat("x", 5<<20)
-			writer := g.dial(0)
-			require.Equal(t, "OK", writer.args("SET", "big", big))
-			require.Equal(t, "OK", writer.do("SET {big}a old"))
-			c := g.tracked(0, "")
-			var raw []byte
-			for _, line := range append(lines, "DISKV.EXEC big 0 2 GET {big}a 3 SET {big}b x") {
-				raw = resp.AppendCommand(raw, bytes.Fields([]byte(line))...)
-			}
-			require.NoError(t, c.SendRaw(string(raw), len(lines)+1))
-			require.Eventually(t, func() bool { return writer.do("EXISTS {big}b") == "1" }, patience, time.Millisecond)
-			// The first reply is still being sent. The second one is sent separately, and a
-			// faulty server could send the invalidation directly after it.
-			require.Equal(t, "OK", writer.do("SET {big}a new"))
-			for range lines {
-				require.Contains(t, []resp.Kind{resp.KindArray, resp.KindSimple, resp.KindBulk}, c.message().Kind)
-			}
-			require.Equal(t, `["old" OK]`, c.next())
-			c.awaitPush(`>invalidate ["{big}a"]`)
-		})
-	}
+	bubble.Test(t, func(t *testing.T) {
+		lines := []string{"SET {big}c x", "GET big", "SET {big}d x", "GET big"} // only riders have several large replies in one run
+		g := startGroup(t, 1)
+		big := strings.Repeat("x", 5<<20)
+		writer := g.dial(0)
+		require.Equal(t, "OK", writer.args("SET", "big", big))
+		require.Equal(t, "OK", writer.do("SET {big}a old"))
+		c := g.tracked(0, "")
+		var raw []byte
+		for _, line := range append(lines, "DISKV.EXEC big 0 2 GET {big}a 3 SET {big}b x") {
+			raw = resp.AppendCommand(raw, bytes.Fields([]byte(line))...)
+		}
+		require.NoError(t, c.SendRaw(string(raw), len(lines)+1))
+		require.Eventually(t, func() bool { return writer.do("EXISTS {big}b") == "1" }, patience, time.Millisecond)
+		// The first reply is still being sent. The second one is sent separately, and a
+		// faulty server could send the invalidation directly after it.
+		require.Equal(t, "OK", writer.do("SET {big}a new"))
+		for range lines {
+			require.Contains(t, []resp.Kind{resp.KindArray, resp.KindSimple, resp.KindBulk}, c.message().Kind)
+		}
+		require.Equal(t, `["old" OK]`, c.next())
+		c.awaitPush(`>invalidate ["{big}a"]`)
+	})
 }
 
 // The reads of a transaction are executed before its commands that change the tracking

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server"
 	"diskv/tests/support/bubble"
@@ -289,13 +288,10 @@ func TestTransactionsAreBounded(t *testing.T) {
 	})
 }
 
-func TestTheSecondLevelLiftsTheCeilingsOfCommands(t *testing.T) {
+func TestCommandsAndTransactionsMayBeLong(t *testing.T) {
 	bubble.Parallel(t)
 	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.First))
-		require.Equal(t, "OK", g.dial(0).do("SET k v"))
-		g.Upgrade(release.Current)
-		c := g.dial(0)
+		c := startGroup(t, 1).dial(0)
 		queue := func() {
 			c.do("MULTI")
 			replies := c.pipeline(slices.Repeat([]string{"INCR n"}, kv.MaxTransaction)...)
@@ -303,12 +299,6 @@ func TestTheSecondLevelLiftsTheCeilingsOfCommands(t *testing.T) {
 		}
 		push := append([]string{"RPUSH", "list"}, slices.Repeat([]string{"x"}, kv.MaxFirstArgs)...)
 
-		queue()
-		require.Regexp(t, "^-ERR a transaction can have 16384 commands at most.*diskvctl upgrade finish", c.do("INCR n"))
-		require.Equal(t, "-EXECABORT Transaction discarded because of previous errors.", c.do("EXEC"))
-		require.Regexp(t, "^-ERR a command with more than 131072 arguments needs feature level 0.2", c.args(push...))
-
-		g.finishUpgrade()
 		require.Equal(t, "131072", c.args(push...))
 		queue()
 		require.Equal(t, "QUEUED", c.do("INCR n"))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/support/bubble"
@@ -57,22 +56,6 @@ func TestFullGroupNamesValuesOnDiskAndThenShowsThem(t *testing.T) {
 		require.Greater(t, c.infoNumber("values_file_bytes"), 1.5*(1<<20))
 		require.Contains(t, c.do("CONFIG SET values-on-disk no"), "must stay on")
 		require.NotContains(t, g.Logs[0].String(), "too little memory")
-	})
-}
-
-func TestValuesOnDiskInAFileWaitsForItsLevel(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := startGroup(t, 1, inproc.Supporting(release.Third), directives(t, "values-on-disk yes"))
-		g.Upgrade(release.Current)
-		c := g.dialLeader()
-		require.Contains(t, c.do("CONFIG SET values-on-disk yes"), "diskvctl upgrade finish")
-		require.Contains(t, c.do("CONFIG GET values-on-disk"), `"no"`)
-		g.awaitLog(0, "restart the member after the upgrade")
-		g.finishUpgrade()
-		g.stop(0)
-		g.start(0)
-		g.awaitInfo(0, "values_on_disk:1")
 	})
 }
 

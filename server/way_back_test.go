@@ -9,10 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/backlog"
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/tests/support/bubble"
-	"diskv/tests/support/inproc"
 )
 
 const asRedis = "REPLCONF listening-port 6379 capa psync2"
@@ -130,26 +128,5 @@ func TestAReplicaThatMayBeRedis88GetsThatFormFirst(t *testing.T) {
 			require.Equal(t, earlier+" 0/s", again.fullCopy())
 			acknowledge(1, again)
 		}
-	})
-}
-
-func TestReplicasThatNeedTheNextLevelGetThatRemedy(t *testing.T) {
-	t.Parallel()
-	bubble.Test(t, func(t *testing.T) {
-		g := steadyGroup(t, 1, inproc.Supporting(release.Third))
-		c := g.dialLeader()
-		c.eventually("CONFIG SET rdb-dialect redis-8.6 replica-modules ReJSON", "OK", true)
-		c.do("XADD s 1-1 f " + strings.Repeat("x", 16378))
-		for _, greeting := range []string{asRedis, asRedis + " capa rdb-channel-repl"} {
-			require.Regexp(t, "^-NOMASTERLINK .*upgrade finish", g.dialFeed(t, 0, greeting).ask("PSYNC ? -1"))
-		}
-
-		c.do("CONFIG SET rdb-dialect valkey-9")
-		c.do("JSON.SET d $ [1]")
-		valkey := g.dialFeed(t, 0, asRedis+" version 9.0.0")
-		valkey.fullCopy()
-		c.do("JSON.CLEAR d")
-		valkey.rest()
-		require.Regexp(t, "feed_refusal:JSON.CLEAR .*upgrade finish", c.do("INFO replication"))
 	})
 }

@@ -15,15 +15,6 @@ import (
 // machine or container, of the process's cgroup, or of what ulimit -v leaves.
 func DefaultMaxMemory() int64 { return availableMemory() / 10 * 9 }
 
-// EarlierMaxMemory returns the limit that counts below feature level 0.3. The default was three quarters then, and saw only
-// earlierMemory. A group that may still be rolled back must not outgrow that, and its upgrade must not lower it.
-func (o *Options) EarlierMaxMemory() int64 {
-	if o.MaxMemoryBytes == DefaultMaxMemory() {
-		return earlierMemory() / 4 * 3
-	}
-	return o.MaxMemoryBytes
-}
-
 var availableMemory = sync.OnceValue(func() int64 {
 	limit, used := host.AddressSpace()
 	return min(earlierMemory(), containerMemory(os.DirFS("/")), addressableMemory(limit, used))

@@ -131,10 +131,10 @@ type Options struct {
 
 	// Databases is the number of databases of a plain group. Default 16.
 	Databases int
-	// MaxValueBytes bounds keys, values and the results of commands. By default the bound is
-	// 8 MiB at feature level 0.1, and grows with MaxMemoryBytes later; see [Options.ValueLimit].
+	// MaxValueBytes bounds keys, values and the results of commands. By default the bound
+	// grows with MaxMemoryBytes, from 8 MiB on; see [Options.ValueLimit].
 	MaxValueBytes int
-	laterMaxValue int // replaces the default of MaxValueBytes from feature level 0.2 on
+	laterMaxValue int // replaces the default of MaxValueBytes, except at a shardmaster
 	// MaxMemoryBytes is the memory limit of the process. The state of the group may
 	// take up to four fifths of the smallest limit among its members. Default: [DefaultMaxMemory].
 	MaxMemoryBytes int64
@@ -146,7 +146,7 @@ type Options struct {
 	// MaxCopyThroughput caps the bytes per second of the full copies and the shard moves that the
 	// member sends or receives. 0 means no cap. A copy and a move at the same time each get the
 	// whole cap. A move obeys the caps of its two leaders, and only on average, because it pauses
-	// between shards. Below feature level 0.5, a member receives a copy at 64 KiB/s or more.
+	// between shards.
 	MaxCopyThroughput int64
 	// SegmentBytes is the size in bytes at which the log starts a new segment. Its
 	// files have this size in advance during writes. Default 3 MiB, as in package wal;
@@ -179,27 +179,18 @@ type Options struct {
 // Bounds of MaxValueBytes.
 const (
 	minMaxValue     = 1 << 10
-	MaxValueLimit   = 128 << 20 // at feature level 0.1, where a command needs one entry of the log
+	MaxValueLimit   = 128 << 20 // at a shardmaster and in a log of feature level 0.1, where a command needs one entry of the log
 	defaultMaxValue = 8 << 20
 	largestValue    = 512 << 20
-	valueShare      = 16 // divisor of MaxMemoryBytes for the default from feature level 0.2 on
+	valueShare      = 16 // divisor of MaxMemoryBytes for the default
 )
 
-// ValueLimit returns the bound on keys, values and results at a feature level, in bytes. The
-// options must be complete.
-func (o *Options) ValueLimit(level release.Level) int {
-	if level < release.LargeCommands {
-		return min(o.MaxValueBytes, MaxValueLimit)
-	}
-	return cmp.Or(o.laterMaxValue, o.MaxValueBytes)
-}
+// ValueLimit returns the bound on keys, values and results, in bytes. It is the same at each feature level
+// that a group serves. The options must be complete.
+func (o *Options) ValueLimit(release.Level) int { return cmp.Or(o.laterMaxValue, o.MaxValueBytes) }
 
 // DefaultSentinelName is the name in the examples of most client libraries.
 const DefaultSentinelName = "mymaster"
-
-// timeoutPerMiB raises the default election timeout of feature level 0.1 with MaxValueBytes.
-// At that level a value passes through the log at once, and delays heartbeats.
-const timeoutPerMiB = 30 * time.Millisecond
 
 // minMaxMemory is the lower limit of MaxMemoryBytes.
 const minMaxMemory = 1 << 20
@@ -221,9 +212,7 @@ func (o *Options) setDefaults() {
 	o.LogLevel = cmp.Or(o.LogLevel, new(slog.LevelVar))
 	r := &o.Replica
 	r.PieceBytes = cmp.Or(r.PieceBytes, sizing.Piece(o.MaxMemoryBytes, replica.DefaultPieceBytes))
-	if first := time.Duration(o.ValueLimit(release.First)>>20) * timeoutPerMiB; r.ElectionTimeout == 0 && first > paxos.DefaultElectionTimeout {
-		r.FirstElectionTimeout = first
-	}
+	o.setFirstElectionTimeout()
 	r.ElectionTimeout = cmp.Or(r.ElectionTimeout, paxos.DefaultElectionTimeout)
 	election := max(r.ElectionTimeout, r.FirstElectionTimeout)
 	r.RequestTimeout = cmp.Or(r.RequestTimeout, max(replica.DefaultRequestTimeout, 3*election)) // a request outlasts an election

@@ -19,12 +19,12 @@ func TestOnlyTheFirstElectionTimeoutFollowsTheLargestValue(t *testing.T) {
 }
 
 func TestValueLimit(t *testing.T) {
-	for _, tc := range []struct{ flag, memory, first, second int }{ // MiB
-		{0, 64, 8, 8}, {0, 1024, 8, 64}, {0, 65536, 8, 512}, {1, 65536, 1, 1}, {64, 64, 64, 64}, {512, 1024, 128, 512},
+	for _, tc := range []struct{ flag, memory, want int }{ // MiB
+		{0, 64, 8}, {0, 1024, 64}, {0, 65536, 512}, {1, 65536, 1}, {64, 64, 64}, {512, 1024, 512},
 	} {
 		o := Options{MaxValueBytes: tc.flag << 20, MaxMemoryBytes: int64(tc.memory) << 20}
 		o.setDefaults()
 		o.setDefaults()
-		require.Equal(t, []int{tc.first, tc.second}, []int{o.ValueLimit(release.First) >> 20, o.ValueLimit(release.Second) >> 20}, tc)
+		require.Equal(t, tc.want, o.ValueLimit(release.Current)>>20, tc)
 	}
 }

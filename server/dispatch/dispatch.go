@@ -33,7 +33,6 @@ type Dispatcher struct {
 
 	replica  *replica.Replica
 	store    *kv.Store
-	level    release.Level // of the group
 	space    logSpace
 	rewrites rewrites
 }
@@ -55,7 +54,6 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 	_, _, leading := r.Leader()
 	d.replica = r
 	d.store = store
-	d.level = r.Level()
 	if d.NoRoom == "" {
 		store.EndLowDisk()
 	}
@@ -109,7 +107,7 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
-	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp(d.level)
+	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp(release.Floor)
 	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
 	if text := d.refuseForDisk(&p); text != "" {
 		return nil, resp.AppendError(nil, text)
@@ -133,7 +131,7 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 	switch {
 	case d.NoRoom == "":
 		return ""
-	case p.Grows && !p.TakesLowDiskStamp(d.level):
+	case p.Grows && !p.TakesLowDiskStamp(release.Floor):
 		return d.NoRoom
 	case !d.hasStore():
 		return ""
@@ -201,7 +199,7 @@ func (d *Dispatcher) Enter(at *replica.Waiter) {
 	switch {
 	case !ok || !p.Blocks() || !p.Write:
 		w.Answer(resp.AppendError(nil, "ERR the leader cannot wait for this command: run the same release on every member"))
-	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves(d.level):
+	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves(release.Floor):
 		w.Answer(resp.AppendError(nil, d.NoRoom))
 	default:
 		p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas

@@ -19,15 +19,21 @@ import (
 	"diskv/paxos"
 )
 
-// demands are the names and values in which a group tells what it asks of a new member. A member of
-// release 0.2 tells none.
+// demands are the names and values in which a group tells what it asks of a new member.
 type demands map[string]string
 
 // listingPatience is the time for which a bucket may hide the group's history.
 const listingPatience = 20 * time.Second
 
+// errOldGroup refuses a group that a member of this release cannot run beside.
+var errOldGroup = fmt.Errorf("the group is below feature level %v: stop all its members and start them with diskv %s, "+
+	"or upgrade them to %[1]v and run diskvctl upgrade finish", release.Floor, release.Version)
+
 // checkDemands returns an error if this member would harm the group once it counts.
 func (j *joiner) checkDemands(ctx context.Context, group *datadir.Place, d demands) error {
+	if level, _ := strconv.ParseUint(d["level"], 10, 16); release.Level(level) < release.Floor {
+		return errOldGroup
+	}
 	if needed, _ := strconv.ParseInt(d["memory-needed"], 10, 64); j.o.MaxMemoryBytes < needed {
 		return fmt.Errorf("--max-memory %d would lower the limit of the whole group below its data or its maxmemory:"+
 			" give this member --max-memory %d or more, or lower maxmemory first", j.o.MaxMemoryBytes, needed)
@@ -35,15 +41,11 @@ func (j *joiner) checkDemands(ctx context.Context, group *datadir.Place, d deman
 	if err := j.checkDisk(d); err != nil {
 		return err
 	}
-	level, err := strconv.ParseUint(d["level"], 10, 16)
-	if err != nil {
-		return nil // an older release
-	}
 	own := j.o.SharedFlags(group.Service)
 	for o := range groupopt.Count {
 		value, flag, stored := d["option-"+o.String()], own.Values[o], d["stored-"+o.String()] != ""
 		switch {
-		case !own.Named.Has(o) || flag == value || release.Level(level) < release.GroupOptions:
+		case !own.Named.Has(o) || flag == value:
 		case group.Service == paxos.ServiceShardmaster && !o.OfShardmasters():
 		case !stored && o <= groupopt.Retention: // the group takes a first archive; checkArchive compares the others
 		default:

@@ -15,3 +15,9 @@ func TestJoinerWithoutTheMountWritesNothing(t *testing.T) {
 	require.ErrorContains(t, err, "mount the shared directory")
 	require.NoDirExists(t, location)
 }
+
+func TestNobodyJoinsAGroupBelowTheFloor(t *testing.T) {
+	for _, old := range []demands{{}, {"level": "6"}} {
+		require.ErrorIs(t, new(joiner).checkDemands(t.Context(), nil, old), errOldGroup)
+	}
+}

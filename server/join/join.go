@@ -222,7 +222,7 @@ func refusal(member string, err error) error {
 	case code == "NOAUTH" || code == "NOPERM":
 		return fmt.Errorf("--join %s: the group admits only members with its secret: give the --cluster-secret-file of the others (%w)", member, err)
 	case strings.Contains(err.Error(), "unknown command"):
-		return fmt.Errorf("--join %s: that server cannot change its members: it needs diskv 0.2 or newer (%w)", member, err)
+		return fmt.Errorf("--join %s: that server is no diskv, or %w (%w)", member, errOldGroup, err)
 	}
 	return fmt.Errorf("--join %s: %s", member, strings.TrimPrefix(err.Error(), "ERR "))
 }

@@ -4,13 +4,13 @@
 // can propose its removal. If the server made them, the simulation would test a copy of them, or nothing. So they are
 // here, as deterministic as the replica, and diskvd and the simulation run the same round:
 //
-//	l.Begin(now, facts) // tick, eviction, maxmemory, inputs that have waited for a paused command
+//	l.Begin(now, facts) // tick, eviction, inputs that have waited for a paused command
 //	...                 // the driver passes its inputs to the replica, or to l
 //	out := l.Output()   // handover, shard mover or census, Replica.Output, options in force
 //	...                 // the driver appends the records
 //	l.Follow(&out)      // dispatcher, held replies
 //	...                 // the driver sends, answers, and starts disk work
-//	next := l.End()     // blocked commands, index guard, expiry, index steps
+//	next := l.End()     // blocked commands, expiry, index steps
 //
 // The driver gives each token with a method Finish(replica.Reply) its reply, before End.
 //
@@ -21,11 +21,9 @@
 package loop
 
 import (
-	"cmp"
 	"math"
 	"time"
 
-	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
@@ -49,8 +47,6 @@ type Config struct {
 	Mover migrate.Options
 	// Tick is the longest time between two steps of a leader's shard mover or census.
 	Tick time.Duration
-	// IndexSlack is the memory in bytes that indexes may take beyond the limit at feature level 0.3. 0 means 16 MiB.
-	IndexSlack int64
 }
 
 // Facts are what the driver knows at the beginning of a round.
@@ -72,8 +68,6 @@ type Next struct {
 	// Requests go to other groups. Each one ends with [Loop.Answered].
 	Requests []migrate.Request
 	Events   []replica.Event
-	// Dropped is an index whose scan has outgrown the members. The round has proposed to drop it.
-	Dropped *indexdef.Definition
 	// Outgrown means that the group goes on with more data than this member can hold. The process must end.
 	Outgrown bool
 }
@@ -108,18 +102,16 @@ type Loop struct {
 	config Config
 	round  round
 
-	deferred  deferredInputs
-	options   optionsInForce
-	disk      diskJudge
-	waiters   waiters
-	eviction  eviction
-	memoryCap memoryCap
-	expiry    expiry
-	scans     scanGuard
-	stepper   stepper
-	drops     heldDrops
-	mover     shardMover // rests while the group is plain
-	census    census     // only in a shardmaster
+	deferred deferredInputs
+	options  optionsInForce
+	disk     diskJudge
+	waiters  waiters
+	eviction eviction
+	expiry   expiry
+	stepper  stepper
+	drops    heldDrops
+	mover    shardMover // rests while the group is plain
+	census   census     // only in a shardmaster
 }
 
 // New returns the loop around a replica that has replayed its log. The driver starts the replica, and passes
@@ -130,7 +122,6 @@ func New(r *replica.Replica, c Config) *Loop {
 		round:   round{replica: r, next: Next{At: never}},
 		options: optionsInForce{flags: c.Flags},
 		waiters: waiters{dispatch.New(0)},
-		scans:   scanGuard{slack: cmp.Or(c.IndexSlack, defaultIndexSlack)},
 		mover:   shardMover{mover: migrate.New(c.Mover), pace: pace{interval: c.Tick, due: true}},
 		census:  census{census: migrate.NewCensus(), pace: pace{interval: c.Tick, due: true}},
 	}
@@ -163,7 +154,6 @@ func (l *Loop) Begin(now replica.Time, facts Facts) {
 	l.waiters.obey(&rd.facts)
 	if rd.hasWholeStore() {
 		l.eviction.run(rd)
-		l.memoryCap.run(rd)
 	}
 	l.deferred.run(rd.replica)
 }
@@ -205,7 +195,6 @@ func (l *Loop) End() Next {
 		l.waiters.serve(rd)
 	}
 	if rd.hasWholeStore() {
-		l.scans.run(rd)
 		l.expiry.run(rd)
 		l.stepper.run(rd)
 		l.eviction.hurry(rd)
@@ -230,9 +219,6 @@ func (l *Loop) Measured(free, least int64) {
 
 // LowDisk reports whether the member refuses growing writes, and names the member that lacks disk space.
 func (l *Loop) LowDisk() (member paxos.ReplicaID, low bool) { return l.disk.member, l.disk.low }
-
-// CapMemory is the input of maxmemory in bytes, in a group whose feature level keeps it out of the state. 0 removes it.
-func (l *Loop) CapMemory(bytes int64) { l.memoryCap.set(l.round.replica, bytes) }
 
 // Options returns the options in force. The pointer is the same until they may have changed.
 func (l *Loop) Options() *Options { return l.options.present }

@@ -75,11 +75,11 @@ func TestAGroupTakesItsFirstConfigAtTheLevelOfItsCluster(t *testing.T) {
 	c := newCluster(t)
 	c.run(3 * time.Second)
 	require.Nil(t, c.group.store().Migration().Config)
-	require.Equal(t, release.First, c.group.r.Level())
+	require.Equal(t, release.Initial, c.group.r.Level())
 
-	c.group.input(func() { c.group.SetClusterLevel(release.Third) })
+	c.group.input(func() { c.group.SetClusterLevel(release.Current) })
 	c.run(3 * time.Second)
-	require.Equal(t, release.Third, c.group.r.Level())
+	require.Equal(t, release.Current, c.group.r.Level())
 	require.True(t, c.group.store().ShardState(0).Serves())
 }
 

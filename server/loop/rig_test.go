@@ -45,7 +45,6 @@ type member struct {
 	// All that the rounds have left to the driver.
 	requests []migrate.Request
 	events   []string
-	dropped  []string
 	outgrown bool
 }
 
@@ -149,9 +148,6 @@ func (m *member) runRound() {
 	m.requests = append(m.requests, next.Requests...)
 	for _, e := range next.Events {
 		m.events = append(m.events, e.Text)
-	}
-	if next.Dropped != nil {
-		m.dropped = append(m.dropped, next.Dropped.Name)
 	}
 	m.outgrown = m.outgrown || next.Outgrown
 }

@@ -24,9 +24,11 @@ func (w world) add(group uint64, letters string) world {
 		r := &memberReport{Group: group, Member: i, Ready: true, Shards: &reportShards{}}
 		r.Role = map[rune]string{'L': "leader", 'f': "follower", 'w': "candidate", 'r': "recovering", 'e': "forming",
 			'j': "joining", 'n': "recovering", 'd': "follower", 'x': "follower"}[letter]
+		r.Info = make(map[string]string)
 		r.Disk.Dir, r.Slots.Last = fmt.Sprint("/my data/", i), uint64(i)
 		if leader := strings.Index(letters, "L"); leader >= 0 && letter != 'w' {
 			r.Leader = &leader
+			r.Info["leader"] = fmt.Sprint(leader)
 		}
 		if strings.ContainsAny(letters, "j?n!dx ") {
 			r.Membership = 1
@@ -44,6 +46,18 @@ func (w world) add(group uint64, letters string) world {
 		}
 	}
 	return w
+}
+
+// shows adds fields such as "disk_low:1" to the INFO of a member.
+func (r *memberReport) shows(fields string) {
+	for field := range strings.FieldsSeq(fields) {
+		name, value, _ := strings.Cut(field, ":")
+		r.Info[name] = value
+	}
+}
+
+func showing(fields string) func(*memberReport) {
+	return func(r *memberReport) { r.shows(fields) }
 }
 
 // sharded returns shardmasters and two groups. Only the shardmasters list group 2.
@@ -100,14 +114,12 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 	archived := func() world {
 		w := plain("Lff")
 		for _, addr := range []string{"1:0", "1:1", "1:2"} {
-			w = with(w, addr, func(r *memberReport) { r.Archive = &reportArchive{} })
+			w = with(w, addr, showing("archive_enabled:1"))
 		}
 		return w
 	}
-	expiring := func(r *memberReport) {
-		r.Certificate = &reportCertificate{Expires: 86400, Soon: true, Flag: "--tls-ca-file"}
-	}
-	low := func(r *memberReport) { r.Disk.Low, r.Disk.FreeBytes, r.Disk.MinFreeBytes = true, 1<<20, 3<<20 }
+	expiring := showing("certificate_expires:86400 certificate_expires_soon:1 certificate_flag:--tls-ca-file")
+	low := showing("disk_low:1 disk_free_bytes:1048576 disk_min_free_bytes:3145728")
 	for _, tt := range []struct {
 		world     world
 		condition health.Condition
@@ -148,17 +160,17 @@ func TestEveryMemberNamesTheStateAndTheNextStep(t *testing.T) {
 		{plain("eee"), health.Unavailable, 0, "diskvctl init 1:0"},
 		{plain("ee-"), health.Unavailable, 0, "Start diskvd at 1:2"},
 		{with(plain("Lff"), "1:1", low), health.Degraded, 1, "2.0 MiB on the disk of /my data/1 at 1:1"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Disk.FreeBytes, r.Disk.MinFreeBytes = 1, 2 }), health.Degraded, 1, "low on disk space"},
+		{with(plain("Lff"), "1:0", showing("disk_free_bytes:1 disk_min_free_bytes:2")), health.Degraded, 1, "low on disk space"},
 		{with(plain("Lff"), "1:0", low), health.Refusing, 1, "Reads and deletes work"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.Full = true }), health.Refusing, 1, "--max-memory"},
+		{with(plain("Lff"), "1:0", showing("memory_full:1 maxmemory_policy:noeviction")), health.Refusing, 1, "--max-memory"},
 		{with(plain("wLf"), "1:0", func(r *memberReport) { r.Role, r.Leader = "leader", new(0) }), health.AtRisk, 0, "Member 0 runs, but"},
-		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 2 }), health.Healthy, 1, "survives"},
-		{with(archived(), "1:0", func(r *memberReport) { r.Archive.Lag = 90 }), health.Degraded, 1, "the last 1m30s"},
-		{with(archived(), "1:2", func(r *memberReport) { r.Archive = nil }), health.Degraded, 1, "the same --archive"},
-		{with(archived(), "1:2", func(r *memberReport) { r.Archive.Unwritable = true }), health.Degraded, 1, "Member 2 cannot write the archive"},
-		{with(plain("Lff"), "1:0", func(r *memberReport) { r.Memory.LimitBytes, r.Memory.MaxBytes = 900, 1000 }), health.Degraded, 1, "--max-memory 1800"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Archive = &reportArchive{} }), health.Degraded, 1, "the same --archive"},
-		{with(plain("Lff"), "1:1", func(r *memberReport) { r.Certificate = &reportCertificate{Expires: 86400} }), health.Healthy, 1, "survives"},
+		{with(archived(), "1:0", showing("archive_lag_ms:2000")), health.Healthy, 1, "survives"},
+		{with(archived(), "1:0", showing("archive_lag_ms:90000")), health.Degraded, 1, "the last 1m30s"},
+		{with(archived(), "1:2", showing("archive_enabled:0")), health.Degraded, 1, "the same --archive"},
+		{with(archived(), "1:2", showing("archive_writable:0")), health.Degraded, 1, "Member 2 cannot write the archive"},
+		{with(plain("Lff"), "1:0", showing("maxmemory:900 member_max_memory:1000")), health.Degraded, 1, "--max-memory 1800"},
+		{with(plain("Lff"), "1:1", showing("archive_enabled:1")), health.Degraded, 1, "the same --archive"},
+		{with(plain("Lff"), "1:1", showing("certificate_expires:86400")), health.Healthy, 1, "survives"},
 		{with(with(plain("Lff"), "1:1", expiring), "1:2", expiring), health.Degraded, 1, "Members 1 and 2 of the group have a certificate in --tls-ca-file that expires on 1970-01-02"},
 		{sharded("Lff", "fLf", "ffL"), health.Healthy, 1, "Each group survives"},
 		{sharded("Lff", "fL-", "-fL"), health.AtRisk, 0, "stops group 1 or group 2"},
@@ -222,7 +234,7 @@ func TestPageJudgesTheInfoOfMembersWithoutItsDetails(t *testing.T) {
 func TestFullDisksAreOneFinding(t *testing.T) {
 	w := world{}.add(1, "Lff")
 	for _, r := range w {
-		r.Disk.Low, r.Disk.MinFreeBytes, r.Disk.SnapshotFailed = true, 1<<20, true
+		r.shows("disk_low:1 disk_min_free_bytes:1048576 snapshot_status:err")
 	}
 	require.Len(t, w.agreed(t).Findings, 1)
 }

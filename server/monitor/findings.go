@@ -73,9 +73,6 @@ func (c *cluster) observed(config *reportConfig) *health.Cluster {
 
 func (r *memberReport) facts() *health.Facts {
 	f := health.ReadInfo(r.Info)
-	if r.Info == nil {
-		f = r.earlierFacts()
-	}
 	f.Standing = *r.standing()
 	return f
 }

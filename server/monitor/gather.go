@@ -38,7 +38,7 @@ type memberReport struct {
 	Programs []program    `json:"programs"`
 	Slow     []reportSlow `json:"slow"`
 	Events   []event      `json:"events"`
-	// Info has the fields of INFO that the judge reads. It is nil before release 0.4.
+	// Info has the fields of INFO that the judge reads.
 	Info map[string]string `json:"info,omitempty"`
 	// Culprits has the private fields about the mass deletions in Info.
 	Culprits Culprits `json:"culprits,omitempty"`

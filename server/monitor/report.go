@@ -107,7 +107,7 @@ type report struct {
 	culprits Culprits          // the same
 }
 
-// reportProcess is zero in the report of release 0.1.
+// reportProcess has the CPU time and the memory of the process.
 type reportProcess struct {
 	Seconds       float64 `json:"processor_seconds"` // since the start
 	ResidentBytes uint64  `json:"resident_bytes"`
@@ -219,9 +219,6 @@ func (m *Monitor) report(after int64) (*report, error) {
 	}
 	r.StateDiffers = s.StateDiffers
 	r.Memory.MaxBytes, r.Level = m.node.Options().MaxMemoryBytes, s.Levels.Group.String()
-	if s.Levels.Group < release.RoomForData {
-		r.Memory.MaxBytes = max(r.Memory.MaxBytes, m.node.Options().EarlierMaxMemory())
-	}
 	r.Values = valuesOf(s, m.metrics)
 	r.OverLimit = m.metrics.overruns.recent()
 	if a := s.Archive; a != nil {

@@ -31,7 +31,7 @@ type reportMember struct {
 	DiskLostAt int64 `json:"disk_lost_at,omitempty"` // of a loss within the last day, in s since the Unix epoch
 }
 
-// placement is the part of a member in its group. Release 0.1 reports none, which means a voter.
+// placement is the part of a member in its group.
 type placement struct {
 	Joining  bool `json:"joining"`
 	Leaving  bool `json:"leaving"`

@@ -55,7 +55,7 @@ func TestCopyWithoutASizeShowsItsKeys(t *testing.T) {
 
 func TestUnfinishedMoveNeedsAttention(t *testing.T) {
 	w := world{}.add(1, "Lff")
-	w["1:0"].Migration = migrationOf(&node.Status{Migration: switchover.Returning})
+	w["1:0"].shows("migration_phase:" + switchover.Returning.String())
 	c := w.agreed(t)
 	require.Equal(t, health.Degraded, c.Condition)
 	require.Equal(t, []string{"diskvctl migrate status"}, c.Findings[0].Commands)
@@ -63,7 +63,7 @@ func TestUnfinishedMoveNeedsAttention(t *testing.T) {
 
 func TestRefusedReplicaNeedsAttention(t *testing.T) {
 	w := world{}.add(1, "Lff")
-	w["1:1"].Replicas = []reportReplica{{Address: "new:1"}, {Address: "old:1", Refused: true}}
+	w["1:1"].shows("feed_replica0:ip=new,port=1 feed_refused_replica:old:1")
 	c := w.agreed(t)
 	require.Equal(t, health.Degraded, c.Condition)
 	require.Len(t, c.Findings, 1)

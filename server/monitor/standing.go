@@ -6,7 +6,7 @@ import (
 	"diskv/internal/health"
 )
 
-// standing returns the part of a report that a survey needs. Reports of all releases have it.
+// standing returns the part of a report that a survey needs.
 func (r *report) standing() *health.Standing {
 	s := &health.Standing{Cluster: r.Cluster, Group: r.Group, ID: r.Member, Role: r.Role, Ready: r.Ready, Why: r.Why, Membership: r.Membership}
 	if r.Leader != nil {

@@ -121,7 +121,7 @@ func (n *Node) sendAll(messages []paxos.Envelope) {
 }
 
 // SendNote sends a few bytes to another member, without an input for either loop. Notes keep their
-// order, and may be lost. The group needs feature level 0.2.
+// order, and may be lost.
 func (n *Node) SendNote(to uint8, note []byte) { n.transport.SendNote(to, note) }
 
 // OnNote adds a receiver of all notes, before [Node.Start]. It must not block.

@@ -120,11 +120,10 @@ func (n *Node) followDisk(free int64) {
 // outgrown is the error of a member that is too small for the data of its group.
 type outgrown struct{ error }
 
-// CapMemory lowers the limit of the state while this member leads; 0 ends that. The limit moves into
-// the log as soon as the feature level allows.
+// CapMemory lowers the limit of the state while this member leads; 0 ends that. It is the maxmemory of a shardmaster.
 func (n *Node) CapMemory(bytes int64) {
 	_ = n.Do(func(r *replica.Replica) {
-		n.rules.CapMemory(bytes)
+		r.CapMemory(bytes)
 		n.judgeMemory(r)
 	})
 }

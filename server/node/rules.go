@@ -12,9 +12,8 @@ import (
 
 // above has the functions by which the packages above the node serve package loop. Each may be nil.
 type above struct {
-	facts        func(uptime time.Duration) loop.Facts
-	request      func(migrate.Request)
-	indexDropped func()
+	facts   func(uptime time.Duration) loop.Facts
+	request func(migrate.Request)
 }
 
 func (n *Node) factsAt(uptime time.Duration) (facts loop.Facts) {
@@ -36,9 +35,6 @@ func (n *Node) OnRound(facts func(uptime time.Duration) loop.Facts) { n.above.fa
 
 // OnRequest sets the sender of requests to other groups. It runs on the loop, and must not block. Call it before Start.
 func (n *Node) OnRequest(send func(migrate.Request)) { n.above.request = send }
-
-// OnIndexDropped sets an observer of [loop.Next.Dropped]. It runs on the loop, and must not block. Call it before Start.
-func (n *Node) OnIndexDropped(observe func()) { n.above.indexDropped = observe }
 
 func (n *Node) loopConfig() loop.Config {
 	c := loop.Config{Flags: n.opts.SharedFlags, Mover: migrate.Options{Group: shard.GroupID(n.opts.Group)}, Tick: TickInterval}
@@ -62,14 +58,6 @@ func (n *Node) carryOutNext(next loop.Next) {
 		}
 	}
 	n.logEvents(next.Events)
-	if d := next.Dropped; d != nil {
-		n.logger.Error("dropping an index, because its scan exceeds --max-memory and cannot pause at feature level 0.3: "+
-			"run diskvctl upgrade finish or raise --max-memory, and then create it again",
-			"index", d.Name, "database", d.DB, "definition", d.Words, "aliases", d.Aliases)
-		if n.above.indexDropped != nil {
-			n.above.indexDropped()
-		}
-	}
 	if next.Outgrown {
 		n.failOutgrown(n.replica)
 	}

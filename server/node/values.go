@@ -2,7 +2,6 @@ package node
 
 import (
 	"diskv/datadir"
-	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/sizing"
 	"diskv/replica"
@@ -57,7 +56,7 @@ func ValuesOnDisk(r *replica.Replica) bool {
 // gainsFromDisk reports whether values-on-disk would give a full group room for much more data.
 func gainsFromDisk(r *replica.Replica) bool {
 	store, ok := r.Machine().(datadir.Store)
-	if !ok || r.Level() < release.ValuesOnDisk {
+	if !ok {
 		return false
 	}
 	room, configured := r.MemoryBounds()

@@ -20,7 +20,6 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
 	"diskv/internal/redis/tracking"
-	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/internal/sys/host"
 	"diskv/kv"
@@ -99,7 +98,7 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 	srv := &Server{
 		opts: o, node: n, router: router, cluster: cluster.NewMember(n, router), metrics: metrics, shutdowns: make(chan net.Conn, 1),
 		commands: handlers.TableOf(o), handlers: new(handlers.Member), settings: settings.New(), memory: n.Reserve().Pool(),
-		limits: limits.New(o, func() release.Level { return levelOfLimits(router.View()) }, int(unsafe.Sizeof(command.Command{}))),
+		limits: limits.New(o, int(unsafe.Sizeof(command.Command{}))),
 	}
 	srv.broker = pubsub.NewBroker(o.MaxMemoryBytes, srv.memory)
 	srv.broker.OnAnnouncement(handlers.Announcer(router))
@@ -128,7 +127,6 @@ func New(n *node.Node, router *route.Router, metrics *monitor.Metrics) (*Server,
 func (srv *Server) openServices() {
 	n := srv.node
 	srv.duties = duty.New(n, srv.metrics, &srv.traffic)
-	n.OnIndexDropped(srv.metrics.CountOverrun) // to the operator, it is an FT.CREATE that was refused late
 	srv.subscribers = pubsub.NewCounts(n, srv.broker)
 	srv.router.WatchSilence(srv.subscribers.Directory.HasFallenSilent)
 	srv.listener = pubsub.NewListener(n, srv.broker)
@@ -163,13 +161,13 @@ func (srv *Server) openPool() (err error) {
 	if most < int64(o.MaxClients) {
 		srv.node.Logger().Warn(sizing.FewFiles, "clients", most, "max clients", o.MaxClients)
 	}
-	least := srv.limits.At(release.First).Reader()
+	least := limits.Least(o).Reader()
 	env := conn.Env{
 		Loop: srv.node, Options: o, Settings: srv.settings, Memory: srv.memory, Lobby: lobby.New(max(o.MaxMemoryBytes/lobbyShare, leastLobby)),
 		Traffic: &srv.traffic, Sockets: &srv.metrics.Clients, Unsent: &srv.metrics.UnsentBytes, SlowClients: &srv.metrics.SlowClients,
 		Reader: resp.Options{
 			MaxBulk: least.Bulk, MaxCommand: least.Command, MaxArgs: least.Args,
-			Raised: func() resp.Limits { return srv.limits.Now().Reader() },
+			Raised: srv.limits.Reader,
 		},
 	}
 	srv.pool, err = conn.NewPool(env)
@@ -329,12 +327,4 @@ func (srv *Server) Close() {
 		_ = unheard.Close()
 	default:
 	}
-}
-
-// levelOfLimits returns the feature level that bounds the size of commands. A stateless member only forwards them, so its leader decides.
-func levelOfLimits(v *route.View) release.Level {
-	if v.Stateless {
-		return release.Current
-	}
-	return v.Level
 }

@@ -42,7 +42,7 @@ func (rt *Router) CallOff() []byte {
 			return []byte("+OK\r\n")
 		}
 	}
-	return resp.AppendError(nil, "TRYAGAIN not all sources serve their shards again: each needs a leader and feature level 0.6")
+	return resp.AppendError(nil, "TRYAGAIN not all sources serve their shards again: each needs a leader")
 }
 
 // floors returns a number that grows with each call-off of a present stream.

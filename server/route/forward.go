@@ -9,7 +9,6 @@ import (
 	proxyrelay "diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/movewait"
 	"diskv/server/node"
@@ -349,7 +348,7 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 	if err != nil && !errors.Is(err, errNotSent) && cmds[0].movesCursor() {
 		return []resp.Value{errorValue("ERR a page of the cursor may be lost; repeat FT.AGGREGATE: " + d.last)}
 	}
-	unread := errors.Is(err, errNotSent) || long == nil && slices.ContainsFunc(replies, d.endsWrites)
+	unread := errors.Is(err, errNotSent) || long == nil && slices.ContainsFunc(replies, endsWrites)
 	// executed reports whether this attempt may have executed a write.
 	executed := func(i int) bool {
 		if i >= len(replies) {
@@ -383,19 +382,14 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 }
 
 // endsWrites reports whether a reply proves that the other member has executed no later write of the connection.
-// In an older group, a write that misses its shard in the log stops no later one.
-func (d *delivery) endsWrites(v resp.Value) bool {
-	return (verdict.Of(v) == verdict.Elsewhere || awaitsShard(v) || isLongRead(v)) && d.router.View().Level >= release.OrderedPipelines
+func endsWrites(v resp.Value) bool {
+	return verdict.Of(v) == verdict.Elsewhere || awaitsShard(v) || isLongRead(v)
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a
 // later write may have been executed. A repetition of a refused write would then swap the two.
 func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (answer resp.Value, final bool) {
-	v = cmd.conceal(v)
 	d.last = string(v.Str)
-	if cmd.session != nil && verdict.CodeOf(v.Err()) == verdict.ReplyNotKept && d.router.View().Level < release.KeptLargeReplies {
-		v.Str = append(v.Str, "; feature level 0.2 keeps large replies: run diskvctl upgrade finish"...)
-	}
 	if cmd.losesSession(v) {
 		*cmd.session, cmd.encoded = onceSession{}, nil
 		if cmd.unsure {

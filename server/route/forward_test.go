@@ -13,7 +13,6 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/sys/sockets"
 	"diskv/kv"
 	"diskv/replica"
@@ -34,6 +33,9 @@ func fakeLeader(t *testing.T, execute func(name string) (reply string)) string {
 	answer := func(args [][]byte) string {
 		mu.Lock()
 		defer mu.Unlock()
+		if mark := string(args[0]); mark == Fresh || mark == First {
+			args = args[1:]
+		}
 		switch name := strings.ToUpper(string(args[0])); name {
 		case "HELLO", "DISKV.FORWARDED", "DISKV.SESSION":
 			return fmt.Sprintf("+%s\r\n", kv.NewSessionID(0, 1))
@@ -173,34 +175,14 @@ func TestLinkThatIsOutOfStepIsDropped(t *testing.T) {
 	})
 }
 
-func TestErrorsHideTheSessionOfAMember(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		id := kv.NewSessionID(0, 1).String()
-		for _, code := range []string{"REPLYNOTKEPT", "SESSIONEXPIRED", "STALESEQ", "SESSIONLIMIT"} {
-			script := []string{"", "-" + code + " session " + id + "\r\n", "+OK\r\n"}
-			if code == "SESSIONLIMIT" {
-				script = script[1:]
-			}
-			leader := fakeLeader(t, func(string) string {
-				reply := script[0]
-				script = script[1:]
-				return reply
-			})
-			reply := forwardTo(t, leader, "GETSET k v")[0]
-			require.Contains(t, reply, code)
-			require.NotContains(t, reply, id)
-		}
-	})
-}
-
 func TestOnlyTheOnlyCopyOfAWriteIsMarked(t *testing.T) {
 	command := func(line string, session *onceSession, unsure bool) forwardedCommand {
 		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))
 		require.Nil(t, refusal)
 		return forwardedCommand{Prepared: &p, session: session, unsure: unsure}
 	}
-	marks := func(level release.Level, cmds ...forwardedCommand) (all []string) {
-		last := lastFresh(cmds, &View{Level: level})
+	marks := func(cmds ...forwardedCommand) (all []string) {
+		last := lastFresh(cmds)
 		for i := range cmds {
 			all = append(all, cmds[i].markAt(i, last))
 		}
@@ -209,13 +191,11 @@ func TestOnlyTheOnlyCopyOfAWriteIsMarked(t *testing.T) {
 	own := new(onceSession)
 	script, write, read := command("EVAL return 0", own, false), command("SET k v", own, false), command("GET k", nil, false)
 	repeated, ofClient := command("SET k v", own, true), command("EVAL return 0", nil, false)
-	require.Equal(t, []string{Fresh}, marks(release.FreshCopies, script))
-	require.Equal(t, []string{Fresh}, marks(release.FreshCopies, write))
-	require.Equal(t, []string{""}, marks(release.Fourth, script))
-	require.Equal(t, []string{"", ""}, marks(release.Sixth, script, write))
-	require.Equal(t, []string{First, "", "", Fresh, ""}, marks(release.FirstCopies, script, repeated, ofClient, write, read))
+	require.Equal(t, []string{Fresh}, marks(script))
+	require.Equal(t, []string{Fresh}, marks(write))
+	require.Equal(t, []string{First, "", "", Fresh, ""}, marks(script, repeated, ofClient, write, read))
 	for _, last := range []forwardedCommand{repeated, ofClient} {
-		require.Equal(t, []string{""}, marks(release.FirstCopies, last))
-		require.Equal(t, []string{"", ""}, marks(release.FirstCopies, write, last))
+		require.Equal(t, []string{""}, marks(last))
+		require.Equal(t, []string{"", ""}, marks(write, last))
 	}
 }

@@ -233,7 +233,7 @@ func (rt *Router) examineGroups(ctx context.Context) {
 	atomicptr.Store(&rt.health.others, &all)
 }
 
-// examine asks the leader of a group for its verdict. Without one, as from release 0.1, it asks
+// examine asks the leader of a group for its verdict. Without one, it asks
 // every member. A member has then failed if it misses two rounds in a row.
 func (rt *Router) examine(ctx context.Context, g shard.Group, leader string) examination {
 	ask := func(addr string) (verdict examination, silent bool) {

@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -102,6 +103,9 @@ func (p *identities) admit(ctx context.Context, l *link, use linkUse) error {
 	}
 	l.proven = nil
 	id, err := l.identify(ctx)
+	if errors.Is(err, errOldRelease) {
+		p.warn(l.addr, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -273,10 +277,15 @@ func (p *identities) refuse(addr string, id identity, wrong string) error {
 	if v := p.router.View(); id.group == v.group && v.OutsideCluster() {
 		err = fmt.Errorf("this group has left its cluster, and the one at %s has joined under its number: give the clients other addresses, and stop this group", addr)
 	}
+	p.warn(addr, err)
+	return err
+}
+
+// warn logs now and then why a server is not admitted.
+func (p *identities) warn(addr string, err error) {
 	if p.claimReport(addr) {
 		p.router.node.Logger().Warn("a server at an address of this cluster gets no requests", "error", err)
 	}
-	return err
 }
 
 // postpone is refuse for a server that may be converting, which nobody should stop.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/shard"
 )
@@ -49,26 +50,30 @@ func (l *link) query(ctx context.Context, args [][]byte) (resp.Value, error) {
 	return replies[0], nil
 }
 
-// identify asks the other end for its identity. Release 0.1 has it only in INFO.
+// identify asks the other end for its identity.
 func (l *link) identify(ctx context.Context) (identity, error) {
 	v, err := l.query(ctx, askIdentity)
-	if err == nil && v.Err() != nil && strings.HasPrefix(string(v.Str), "ERR wrong number") {
-		v, err = l.query(ctx, askInfo)
-	}
 	if err != nil {
 		return identity{}, err
 	}
 	id, err := readIdentity(v)
 	if err != nil {
-		return identity{}, fmt.Errorf("%s does not name its group: %w", l.addr, err)
+		return identity{}, fmt.Errorf("%s: %w", l.addr, err)
 	}
 	return id, nil
 }
 
-// readIdentity reads a reply to DISKV.ROUTES IDENTITY or to INFO.
+// errOldRelease marks a server whose release is older than the one before this one.
+var errOldRelease = fmt.Errorf("it runs a release before %v: stop all members of its group and start them with diskv %s, or upgrade them to %[1]v first",
+	release.Floor, release.Version)
+
+// readIdentity reads a reply to DISKV.ROUTES IDENTITY.
 func readIdentity(v resp.Value) (identity, error) {
+	if strings.HasPrefix(string(v.Str), "ERR wrong number") { // release 0.1
+		return identity{}, errOldRelease
+	}
 	if err := v.Err(); err != nil {
-		return identity{}, err
+		return identity{}, fmt.Errorf("it does not name its group: %w", err)
 	}
 	field := func(name string) string {
 		for i := 0; i+1 < len(v.Elems); i += 2 {
@@ -76,14 +81,17 @@ func readIdentity(v resp.Value) (identity, error) {
 				return string(v.Elems[i+1].Str)
 			}
 		}
-		return infoField(string(v.Str), name)
+		return ""
 	}
 	group, err1 := strconv.ParseUint(field("group"), 10, 64)
 	incarnation, err2 := strconv.ParseUint(field("cluster_id"), 16, 64)
 	if err1 != nil || err2 != nil {
 		return identity{}, errors.New("it is no diskv")
 	}
-	masters, _ := strconv.ParseUint(field("shardmasters_id"), 16, 64) // release 0.1 has none
+	if supported := field("supported_level"); supported == "" || release.Lacks(supported, release.Floor) {
+		return identity{}, errOldRelease
+	}
+	masters, _ := strconv.ParseUint(field("shardmasters_id"), 16, 64)
 	return identity{field("service"), shard.GroupID(group), paxos.ClusterID(incarnation), paxos.ClusterID(masters)}, nil
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -146,20 +145,12 @@ func (rt *Router) AskLeader(ctx context.Context, leader paxos.ReplicaID) (commit
 // electionPatience is the number of election timeouts after which a member without a leader expects none soon.
 const electionPatience = 4
 
-// electionWait returns the time that an ordinary election may take at a feature level.
-func electionWait(o *replica.Options, level release.Level) time.Duration {
-	if level == release.Initial && o.FirstElectionTimeout != 0 {
-		return electionPatience * o.FirstElectionTimeout
-	}
-	return electionPatience * o.ElectionTimeout
-}
-
 // AwaitElection returns the view after an ordinary election. It does not wait at a member that has had no leader for longer,
 // because that one may be cut off from the others. Nor does it outlast the timeout of a request.
 func (rt *Router) AwaitElection() *View {
 	for {
 		v := rt.View()
-		left := v.leaderless + min(electionWait(&rt.opts.Replica, v.Level), rt.opts.Replica.RequestTimeout) - rt.node.Uptime()
+		left := v.leaderless + min(electionPatience*rt.opts.Replica.ElectionTimeout, rt.opts.Replica.RequestTimeout) - rt.node.Uptime()
 		if v.Known || left <= 0 {
 			return v
 		}

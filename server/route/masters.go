@@ -183,7 +183,7 @@ func readMasterInfo(from, info string) *masterAnswer {
 	}
 	a := &masterAnswer{from: from, ready: field("ready") == "1"}
 	a.Cluster = paxos.ClusterID(cluster)
-	a.Number, _ = strconv.ParseUint(field("membership"), 10, 64) // release 0.1 has none
+	a.Number, _ = strconv.ParseUint(field("membership"), 10, 64)
 	for id := range paxos.MaxReplicas {
 		address, rest, _ := strings.Cut(strings.TrimPrefix(field(fmt.Sprint("place", id)), "address="), ",")
 		if strings.HasPrefix(rest, "state=voter") {

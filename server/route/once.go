@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/node"
 )
@@ -140,7 +138,7 @@ func (d *delivery) number(ctx context.Context, addr string, cmds []forwardedComm
 		return nil, err
 	}
 	view := d.router.View()
-	last := lastFresh(cmds, view)
+	last := lastFresh(cmds)
 	for i := range cmds {
 		cmds[i].encode(view, cmds[i].markAt(i, last))
 	}
@@ -188,23 +186,6 @@ func (f *forwardedCommand) losesSession(reply resp.Value) bool {
 	return code == verdict.SessionExpired || code == verdict.StaleSeq || code == verdict.SessionInvalid
 }
 
-// conceal removes the id of a member's session from an error. At feature level 0.1 any user
-// who knows the id can use the session.
-func (f *forwardedCommand) conceal(reply resp.Value) resp.Value {
-	if reply.Kind != resp.KindError {
-		return reply
-	}
-	id := f.Command.Session
-	switch {
-	case f.session != nil:
-		id = f.session.id
-	case f.Command.Owner != kv.OwnedByMembers:
-		return reply
-	}
-	reply.Str = bytes.ReplaceAll(reply.Str, []byte(id.String()), []byte("(of this member)"))
-	return reply
-}
-
 // encode encodes the command for all attempts with the same mark, which is [Fresh], [First] or nothing.
 func (f *forwardedCommand) encode(v *View, mark string) {
 	if f.encoded != nil && f.mark == mark {
@@ -246,12 +227,12 @@ func (f *forwardedCommand) isOnlyCopy() bool {
 
 // lastFresh returns the place of the last write if the other member may try it as a read, and otherwise -1. Its session would not
 // remember that. This is safe while no other copy can run, and if no later write travels with it: a repetition would run after that one.
-func lastFresh(cmds []forwardedCommand, v *View) int {
+func lastFresh(cmds []forwardedCommand) int {
 	last := len(cmds) - 1
 	for last > 0 && !cmds[last].Write {
 		last--
 	}
-	if v.Level < release.FreshCopies || len(cmds) > 1 && v.Level < release.FirstCopies || !cmds[last].isOnlyCopy() {
+	if !cmds[last].isOnlyCopy() {
 		return -1
 	}
 	return last
@@ -270,15 +251,14 @@ func (f *forwardedCommand) markAt(place, last int) string {
 
 // The prefixes of a forwarded command, in their order.
 const (
-	// Fresh precedes a write of which no other copy has run, or will run. It needs feature level 0.5.
+	// Fresh precedes a write of which no other copy has run, or will run.
 	Fresh = "DISKV.FRESH"
-	// First takes its place if later writes travel with this one, the last of them with Fresh. It needs feature level 0.7.
+	// First takes its place if later writes travel with this one, the last of them with Fresh.
 	First = "DISKV.FIRST"
-	// ByClient precedes the [kv.Command.Client] of a write. It needs feature level 0.5.
+	// ByClient precedes the [kv.Command.Client] of a write.
 	ByClient = "DISKV.BY"
 	// AsUser and a name precede each command, except that of the default user.
 	AsUser = "DISKV.AS"
-	// WithRights precedes the purpose of a command and the birth of its user, unless both are
-	// 0. It needs feature level 0.2.
+	// WithRights precedes the purpose of a command and the birth of its user, unless both are 0.
 	WithRights = "DISKV.FOR"
 )

@@ -12,7 +12,6 @@ import (
 	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/internal/sys/iolock"
 	"diskv/kv"
 	"diskv/paxos"
@@ -61,14 +60,11 @@ func (a *absences) observe(r *replica.Replica, now time.Duration) {
 	a.stepped.Store(int64(now))
 }
 
-// SharesPrograms reports whether the group has one set of libraries and loaded scripts with
+// SharesPrograms reports whether the group has one set of libraries, loaded scripts, users and settings with
 // other groups.
 func (v *View) SharesPrograms() bool {
-	return v.shards != nil && v.Placed != nil && v.Level >= release.SharedPrograms
+	return v.shards != nil && v.Placed != nil
 }
-
-// SharesSetup is like [View.SharesPrograms] for users and settings.
-func (v *View) SharesSetup() bool { return v.SharesPrograms() && v.Level >= release.SharedSetup }
 
 // Awaits reports whether a shard is on its way to this member's group.
 func (v *View) Awaits(id shard.ID) bool { return v.shards != nil && v.shards[id] == kv.Awaited }
@@ -159,7 +155,7 @@ func (rt *Router) SpreadPrograms() { _, _ = rt.Spread(migrate.Programs) }
 
 // SpreadSetup is [Router.Spread] for users and settings, if the group shares them.
 func (rt *Router) SpreadSetup() {
-	if rt.View().SharesSetup() {
+	if rt.View().SharesPrograms() {
 		_, _ = rt.Spread(migrate.Setup)
 	}
 }

@@ -33,7 +33,7 @@ func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.
 		if rt.node.Do(func(r *replica.Replica) {
 			store := node.StoreOf(r)
 			foreign = store.Foreign(lineage)
-			if foreign {
+			if foreign || r.Level() < release.Floor { // the asking group repeats its request
 				return
 			}
 			frozen, found = store.Outgoing(config, to, batch)

@@ -90,7 +90,7 @@ func New(n *node.Node, addr string) *Router {
 	rt.ctx, rt.cancel = context.WithCancelCause(context.Background())
 	first := &View{
 		RedisVersion: release.OldGroupRedis,
-		Leadership:   Leadership{Why: "the member is starting"}, Level: release.First, Service: rt.opts.Service, Forwards: n.Shared().Forward,
+		Leadership:   Leadership{Why: "the member is starting"}, Level: release.Floor, Service: rt.opts.Service, Forwards: n.Shared().Forward,
 		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
 	}
 	rt.setMembers(first, n.Members())
@@ -205,7 +205,7 @@ func (rt *Router) Step(r *replica.Replica, now time.Duration) {
 func (rt *Router) Publish(r *replica.Replica) {
 	old := rt.View()
 	next := *old
-	next.Level = r.Level()
+	next.Level = max(r.Level(), release.Floor)
 	next.Stateless = r.HasLostDisk() && r.Applied() == 0
 	next.Copying = r.Receiving()
 	if m := r.Members(); m != old.Members {

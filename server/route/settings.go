@@ -75,7 +75,7 @@ func (rt *Router) askForSettings() bool {
 	if reply.Kind == 0 || reply.Err() != nil {
 		return false
 	}
-	shown := shownSettings{redisVersion: release.OldGroupRedis} // for those that an older leader lacks
+	var shown shownSettings
 	for pair := range slices.Chunk(reply.Elems, 2) {
 		shown.take(pair)
 	}
@@ -96,7 +96,7 @@ func (rt *Router) AwaitSettings() {
 	since := max(v.leaderless, v.LeaderSince)
 	select {
 	case <-rt.leadersSettings.known:
-	case <-time.After(since + electionWait(&rt.opts.Replica, v.Level) - rt.node.Uptime()):
+	case <-time.After(since + electionPatience*rt.opts.Replica.ElectionTimeout - rt.node.Uptime()):
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // LinkPrefix begins the name of each connection on which a member forwards commands.
 const LinkPrefix = "diskv-member-of-group-"
 
-// LinkName returns the name of such connections from this group. Those of release 0.1 have none.
+// LinkName returns the name of such connections from this group.
 func (rt *Router) LinkName() string { return LinkPrefix + strconv.FormatUint(rt.opts.Group, 10) }
 
 // siblingReply is the first reply of a member. It is zero after a failure.

@@ -19,8 +19,10 @@ import (
 // member knows. It never changes.
 type View struct {
 	Leadership
-	LeaderAddr string        // address of Leader for clients
-	Level      release.Level // feature level of the group
+	LeaderAddr string // address of Leader for clients
+	// Level is the feature level for which this member forms commands. It is never below [release.Floor], because the
+	// replica holds them until the group has risen to that.
+	Level release.Level
 	// Stateless means that this member recovers or joins, and has yet to get any state. Its Level and most settings are not those of the group.
 	Stateless bool
 	// Copying means that this member copies a snapshot. It lacks the newest users, and the messages of scripts, so it should get no clients.
@@ -142,7 +144,7 @@ func (v *View) InCluster() bool {
 	return ok
 }
 
-// OutsideCluster reports whether this member's group is sharded, and the newest config lacks it.
+// OutsideCluster reports whether this member's group has left its cluster. Before it joins, a group has no config.
 func (v *View) OutsideCluster() bool { return v.Sharded() && v.Placed != nil && !v.InCluster() }
 
 // SoleGroup reports whether this member's group is the only one that has or expects shards.

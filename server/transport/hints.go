@@ -15,15 +15,15 @@ import (
 // A restarted member may have a new IP address, while DNS caches keep the old one for half a minute. But it can dial
 // the others. So each accepted connection gives hints, which are IP addresses to try beside a name:
 //
-//   - Its source address. Release 0.4 gives only this one.
+//   - Its source address.
 //   - The dialler's own address, which differs from the source behind NAT or a proxy.
 //   - The addresses at which the dialler is connected to the others. Two restarted members find each other that way.
 //
 // A hint lasts as long as its connection, and proves nothing: see [search]. Only a group with a secret uses hints,
 // because otherwise anyone could give them.
 //
-// These still wait for DNS: a member of release 0.4 that dials, the other groups of a sharded cluster, clients, and a member behind NAT
-// if no hint can be dialled. Without TLS, an acceptor of release 0.4 or behind destination NAT refuses the proof for a hint.
+// These still wait for DNS: the other groups of a sharded cluster, clients, and a member behind NAT
+// if no hint can be dialled. Without TLS, an acceptor behind destination NAT refuses the proof for a hint.
 
 // addressTable has an IP address for each index, or the zero value. It is the body of a frame of kindAddresses:
 //

@@ -13,8 +13,6 @@ const maxNote = 32 << 10
 // SendNote sends a few bytes to [Options.Note] of a peer, outside the lanes. A note is no sign
 // of life for [Options.Heard]. Notes keep their order, but any of them may be lost without a
 // report. SendNote never blocks.
-//
-// Release 0.1 closes a connection that carries a note, and release 0.2 one with a note above 64 bytes.
 func (t *Transport) SendNote(to uint8, note []byte) {
 	if len(note) > maxNote {
 		panic(fmt.Sprintf("transport: note of %d bytes", len(note)))

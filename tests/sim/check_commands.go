@@ -26,9 +26,6 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 		return
 	case op == nil && proxied(command): // its application checks it
 		return
-	case op == nil && capsMemory(command):
-		m.checkMemoryCap(reply)
-		return
 	case op == nil && limitsTime(command):
 		if !isError(reply) {
 			c.limitedAt = cmp.Or(c.limitedAt, s)

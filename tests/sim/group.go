@@ -155,7 +155,7 @@ func (w *group) agreed() bool {
 			// A follower may hold entries above this slot that were never chosen.
 			_, low := n.rep.LowDisk()
 			_, refuses := n.loop.LowDisk()
-			if low || refuses || st.MemoryLimit != 0 && st.MemoryLimit != unloggedCap || st.Last != st.Applied {
+			if low || refuses || st.MemoryLimit != 0 || st.Last != st.Applied {
 				return false
 			}
 		}

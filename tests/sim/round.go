@@ -1,9 +1,7 @@
 package sim
 
 import (
-	"bytes"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -34,11 +32,8 @@ type roundFacts struct {
 	rests      int           // rounds since then
 }
 
-// indexSlack replaces 16 MiB.
-const indexSlack = 1 << 10
-
 func (n *node) loopConfig() loop.Config {
-	c := loop.Config{Mover: n.w.mover, Tick: n.w.plan.tick, IndexSlack: indexSlack}
+	c := loop.Config{Mover: n.w.mover, Tick: n.w.plan.tick}
 	if n.w.service == paxos.ServiceShardmaster {
 		c.Masters = func(r *replica.Replica) *master.Machine { return machineOf(r.Machine()).masters }
 	} else {
@@ -157,9 +152,6 @@ func (n *node) endRound(now time.Duration) bool {
 			w.mark("members: leader with a low disk hands over")
 		}
 	}
-	if next.Dropped != nil {
-		w.mark("members: index dropped for its size")
-	}
 	n.checkRest(now)
 	return true
 }
@@ -199,32 +191,4 @@ func (n *node) checkRest(now time.Duration) {
 	if rested := now - n.round.restsSince; n.round.rests > patientRounds && rested > 3*n.opts.ElectionTimeout {
 		n.w.fail("leader %v has left its upkeep undone for %v", n, rested)
 	}
-}
-
-// unloggedCap is the maxmemory that an operator sets at level 0.1. No state reaches it.
-const unloggedCap = 1 << 40
-
-// startMemoryCap sets maxmemory at the leaders of some groups, as long as their level keeps it out of the log.
-func (w *group) startMemoryCap() {
-	d := w.newDice(92)
-	if !d.chance(0.3) {
-		return
-	}
-	w.sometimes(d, w.plan.replica.ElectionTimeout, func() {
-		n := w.leader()
-		if n != nil && n.rep.Level() < release.SharedMaxMemory {
-			n.put(func(*replica.Replica) { n.loop.CapMemory(unloggedCap) })
-		}
-	})
-}
-
-func capsMemory(command []byte) bool {
-	return bytes.Contains(command, []byte("maxmemory")) && bytes.Contains(command, []byte(strconv.Itoa(unloggedCap)))
-}
-
-func (m *machine) checkMemoryCap(reply []byte) {
-	if m.store.Level() < release.SharedMaxMemory || isError(reply) && !overran(reply) {
-		m.node.w.fail("maxmemory enters the log at level %v, with the reply %q", m.store.Level(), reply)
-	}
-	m.node.w.mark("members: maxmemory moves into the log")
 }

@@ -241,7 +241,6 @@ func (w *world) suffer() {
 			g.startProxy()
 		}
 		w.startEviction()
-		g.startMemoryCap()
 	}
 	switch {
 	case w.changes:

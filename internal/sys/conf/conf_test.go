@@ -83,7 +83,7 @@ func TestRewriteKeepsTheRest(t *testing.T) {
 	require.NoError(t, os.Symlink(path, path+".link"))
 	require.NoError(t, conf.Rewrite(path+".link", []conf.Change{
 		{Names: []string{"new", "old"}, Args: []string{"a b", ""}}, {Names: []string{"hz"}, Args: []string{"2"}},
-	}, func(conf.Directive) []string { return nil }))
+	}))
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
 	require.Equal(t, "# note\r\ninclude x\r\nnew \"a b\" \"\" # why\r\nport 1\r\nhz 2\r\n", string(content))

@@ -20,8 +20,7 @@ type Change struct {
 
 // Rewrite puts changes into a config file, and keeps its other lines. A change takes the place of
 // the last line of its setting. It goes to the end if there is none, or if an include follows.
-// respell returns other arguments for a line that stays, or nil.
-func Rewrite(path string, changes []Change, respell func(Directive) []string) error {
+func Rewrite(path string, changes []Change) error {
 	content, err := readFile(path)
 	if err != nil {
 		return err
@@ -33,11 +32,6 @@ func Rewrite(path string, changes []Change, respell func(Directive) []string) er
 	lines, _ := input.Lines(content) // Parse has read them
 	if lines[len(lines)-1] == "" {
 		lines = lines[:len(lines)-1]
-	}
-	for _, d := range directives {
-		if args := respell(d); args != nil {
-			lines[d.Line-1] = lineOf(d.Name, args) + d.comment
-		}
 	}
 	const dropped = "\x00" // Parse refuses such a line
 	for _, c := range changes {

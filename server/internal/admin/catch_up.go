@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/release"
 	"diskv/internal/state/settingdef"
 	"diskv/replica"
 	"diskv/server/route"
@@ -45,7 +44,7 @@ func (s *Service) catchUpFully() (behind bool) {
 	for end := s.Node.Uptime() + timeout; ; time.Sleep(briefly) {
 		done := s.Host.CatchUp(timeout)
 		v := s.Router.View()
-		behind = !done && v.Known && !v.Leading && v.Level >= release.OriginHeads // before that level, no follower can tell
+		behind = !done && v.Known && !v.Leading
 		if !behind || s.Node.Uptime() >= end {
 			return behind
 		}
@@ -115,7 +114,7 @@ func (s *Service) catchUpOnSettings(wanted map[string]*setting) (ofLeader map[st
 // briefly for a silent one.
 func (s *Service) mayLackSettingsOfCluster(shared []*setting) bool {
 	ofCluster := slices.ContainsFunc(shared, func(p *setting) bool { return p.def.Scope == settingdef.Cluster || p.name == "forward" })
-	return ofCluster && s.Router.View().SharesSetup() && !s.Router.HasPrograms()
+	return ofCluster && s.Router.View().SharesPrograms() && !s.Router.HasPrograms()
 }
 
 // awaitSettings repeats askForSettings for the time of an election.
@@ -147,12 +146,7 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 	}
 	var names []string
 	for _, p := range shared {
-		if s.replicates(p) {
-			names = append(names, p.name)
-		}
-	}
-	if len(names) == 0 {
-		return nil, nil
+		names = append(names, p.name)
 	}
 	limit := briefly
 	if v.Leading {
@@ -165,7 +159,7 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 	// A leader within a long command answers only when its own wait has ended.
 	reply := s.Router.QueryLeader(3*patiently, append(arguments("CONFIG", "GET"), arguments(names...)...))
 	switch {
-	case reply.Kind == 0, reply.Err() != nil && v.Level < release.OriginHeads: // before that level, no follower can tell that it lags
+	case reply.Kind == 0:
 		return nil, errNoLeader
 	case reply.Err() != nil:
 		return nil, fmt.Errorf("ERR this member lags, and its leader refuses to tell the settings of the group (%w): try again, or ask another member", reply.Err())
@@ -177,15 +171,4 @@ func (s *Service) askForSettings(shared []*setting) (ofLeader map[string]string,
 		}
 	}
 	return ofLeader, nil
-}
-
-// replicates reports whether the value of a shared setting is in the state of the group, at its present feature level.
-func (s *Service) replicates(p *setting) bool {
-	if s.Router.View().Stateless {
-		return true // the leader knows
-	}
-	if p.def.Scope == settingdef.Option {
-		return s.Router.View().Level >= release.GroupOptions
-	}
-	return p.group == nil || s.lacks(p.group) == ""
 }

@@ -10,7 +10,6 @@ import (
 	"diskv/internal/state/settingdef"
 	"diskv/kv"
 	"diskv/replica"
-	"diskv/server/internal/settings"
 	"diskv/server/node"
 )
 
@@ -94,7 +93,6 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 	var changes []func()
 	var edits, commands [][][]byte
 	replicated := make(map[*kv.GroupSetting]int64)
-	var unloggedMemory []byte // the value of maxmemory, if the group cannot log it
 	seen := make(map[*setting]bool)
 	for i := 2; i < len(args); i += 2 {
 		name, typed := strings.ToLower(string(args[i][:min(len(args[i]), 128)])), string(args[i+1])
@@ -103,7 +101,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			c.Fail("ERR Unknown option or number of arguments for CONFIG SET - '" + name + "'")
 			return
 		}
-		if p.group != nil && s.lacks(p.group) != "" && s.Router.View().Stateless && !s.opts.Shardmaster() {
+		if p.group != nil && p.group.Level() > release.Initial && s.Router.View().Stateless && !s.opts.Shardmaster() { // it cannot check such a value
 			c.Fail(release.NotKnownYet)
 			return
 		}
@@ -122,10 +120,7 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 				wrong = s.lacksValue(p.group, replicated[p.group])
 			}
 		case p.set != nil:
-			apply, wrong = s.setAtLevel(p, value)
-			if p.name == settings.MaxMemory {
-				unloggedMemory = value
-			}
+			apply, wrong = p.set(s, value)
 		case p.group != nil:
 			wrong = s.lacks(p.group)
 		case p.fits == nil && p.get(s) != string(value):
@@ -167,13 +162,6 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 		reply := s.replicateSettings(c, replicated)
 		if reply.Err() != nil {
 			c.Fail(string(reply.Str))
-			return
-		}
-	}
-	if unloggedMemory != nil {
-		refusal := s.capLeader(c, unloggedMemory)
-		if refusal != "" {
-			c.Fail(refusal)
 			return
 		}
 	}

@@ -209,7 +209,7 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 			continue // the group may have a newer value
 		}
 		value, changed := s.rewritten(p, byHand[p])
-		if !changed || p.check(value) != "" { // the next start would refuse a value that only level 0.1 takes
+		if !changed {
 			continue
 		}
 		changes = append(changes, conf.Change{Names: []string{p.name, cmp.Or(p.alias, p.name)}, Args: p.argsOf(value)})
@@ -217,7 +217,7 @@ func (s *Service) configRewrite(c Conn, _ [][]byte) {
 			shared = append(shared, settingEntry(p, value))
 		}
 	}
-	if err := conf.Rewrite(s.opts.ConfigFile, changes, plainLine); err != nil {
+	if err := conf.Rewrite(s.opts.ConfigFile, changes); err != nil {
 		c.Fail("ERR Rewriting config file: " + err.Error())
 		return
 	}

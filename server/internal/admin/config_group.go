@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"strconv"
 	"strings"
 
 	"diskv/internal/redis/resp"
@@ -16,7 +17,7 @@ func groupSettings() (all []setting) {
 	for _, g := range kv.GroupSettings {
 		p := setting{name: g.Name, group: g, get: func(s *Service) string { return g.Format(s.applied(g)) }}
 		if g.Name == settings.MaxMemory {
-			p.get, p.set = getStateLimit, parsed(anySize, (*Service).capMemory)
+			p.get, p.set = getStateLimit, parsed(anySize, func(s *Service, bytes int64) { s.Node.CapMemory(bytes) }) // set is for a shardmaster
 		}
 		if g.Name == keyspaceScope {
 			p.get = getScope
@@ -24,12 +25,32 @@ func groupSettings() (all []setting) {
 		if g.Name == forbiddenInScripts {
 			p = p.hide().atStart().words()
 		}
-		if former, ok := formerlyInert[g.Name]; ok {
-			p = p.withFormer(former)
+		if inert, ok := inertAtShardmasters[g.Name]; ok {
+			p = p.orAtShardmasters(inert)
 		}
 		all = append(all, p)
 	}
 	return all
+}
+
+// inertAtShardmasters has the settings of a group that a shardmaster accepts and remembers, without an effect.
+var inertAtShardmasters = map[string]setting{
+	"list-max-listpack-size": remembered("list-max-listpack-size", "-2", spellingOf(anyInt)),
+	"repl-backlog-size":      remembered("repl-backlog-size", "1048576", spellingOf(anySize)),
+	"stream-idmp-duration":   remembered("stream-idmp-duration", "100", spellingOf(anyCount)),
+	"stream-idmp-maxsize":    remembered("stream-idmp-maxsize", "100", spellingOf(anyCount)),
+}
+
+// orAtShardmasters returns a setting of the group that is another one at a shardmaster.
+func (p setting) orAtShardmasters(inert setting) setting {
+	logged := p.get
+	p.set = inert.set
+	return p.showing(func(s *Service) string {
+		if s.opts.Shardmaster() {
+			return inert.get(s)
+		}
+		return logged(s)
+	})
 }
 
 // lacks returns the reason why the group cannot log a setting, or an empty string.
@@ -89,4 +110,11 @@ func (s *Service) replicateSettings(c Conn, values map[*kv.GroupSetting]int64) (
 		return true
 	})
 	return reply
+}
+
+// getStateLimit returns the memory limit of the state in bytes, as INFO does.
+func getStateLimit(s *Service) string {
+	var limit int64
+	_ = s.Node.Do(func(r *replica.Replica) { _, limit = r.Memory() })
+	return strconv.FormatInt(limit, 10)
 }

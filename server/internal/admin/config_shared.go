@@ -16,7 +16,6 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/vfs"
-	"diskv/server/internal/settings"
 )
 
 // The files of all members may name users and settings of the group. If each start applied them,
@@ -264,14 +263,7 @@ func (s *Service) holds(e entry, users *acl.Users) bool {
 	return next != users && next.AllChannels == users.AllChannels && (before == after || before != nil && after != nil && before.Line() == after.Line())
 }
 
-// refused handles a setting that the group cannot log yet. The next start tries it again.
+// refused reports a setting that the group cannot log yet. The next start tries it again.
 func (s *Service) refused(e entry, err error) {
-	if e.setting.set != nil {
-		apply, _ := e.setting.set(s, []byte(e.value))
-		apply()
-	}
-	if e.key == settings.MaxMemory {
-		return
-	}
 	s.Node.Logger().Warn("a directive has no effect yet: restart the member after the upgrade", "directive", e.key, "error", cmp.Or(s.lacks(e.setting.group), err.Error()))
 }

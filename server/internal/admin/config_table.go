@@ -35,7 +35,7 @@ type setting struct {
 	set func(s *Service, value []byte) (apply func(), wrong string)
 	// fits, if not nil, returns the reason why the running member cannot take a valid value.
 	fits func(s *Service, value []byte) (wrong string)
-	// group, if not nil, replaces set from its feature level on: the value goes through the log.
+	// group, if not nil, replaces set, except at a shardmaster: the value goes through the log.
 	group *kv.GroupSetting
 	// edit, if not nil, returns the edit of the users for a value that set has accepted.
 	edit func(value string) [][]byte

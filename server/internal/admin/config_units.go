@@ -7,11 +7,10 @@ import (
 	"strings"
 
 	"diskv/internal/state/settingdef"
-	"diskv/internal/sys/conf"
 	"diskv/internal/sys/input"
 )
 
-// Flags take sizes and durations in many spellings, such as 1.5GiB or 30s. The log, Redis and release 0.5 read few of
+// Flags take sizes and durations in many spellings, such as 1.5GiB or 30s. The log and Redis read few of
 // them. So each value first gets its plain form, which is the one that CONFIG GET shows. Only that form is
 // checked, logged, sent to another member, or written to a file.
 
@@ -76,21 +75,4 @@ func (p *setting) explain(typed, wrong string) string {
 	default:
 		return fmt.Sprintf("%s (%v is %d %v)", wrong, d, int64(d/step), p.unit)
 	}
-}
-
-// plainLine returns the plain arguments of a valid line that release 0.5 would refuse, and otherwise nil.
-func plainLine(d conf.Directive) []string {
-	p := findSetting(d.Name)
-	if p == nil || p.set == nil && p.group == nil || !p.list && len(d.Args) != 1 {
-		return nil
-	}
-	if p.def != nil && p.def.Flag { // such a line has always had all spellings
-		return nil
-	}
-	typed := strings.Join(d.Args, " ")
-	value := p.plain(typed)
-	if p.check(typed) == "" || p.check(value) != "" {
-		return nil
-	}
-	return p.argsOf(value)
 }

@@ -1,15 +1,12 @@
 package admin
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/state/settingdef"
-	"diskv/internal/sys/conf"
 )
 
 func TestValuesGetTheirPlainForm(t *testing.T) {
@@ -67,17 +64,6 @@ func TestEachSettingThatTakesASizeTakesAllSpellings(t *testing.T) {
 			require.Empty(t, p.check(p.plain("2 min")), p.name)
 		}
 	}
-}
-
-func TestRewriteLeavesOnlyFormsOfTheFifthRelease(t *testing.T) {
-	const kept = "# maxmemory 1GiB\nmaxmemory 2gb # as it was\nmax-copy-throughput 50MiB\nmax-memory 1GiB\ntimeout soon\nuser 1s\n"
-	path := filepath.Join(t.TempDir(), "conf")
-	require.NoError(t, os.WriteFile(path, []byte(kept+
-		"lua-time-limit 5s\nclient-output-buffer-limit pubsub 1KiB 0 1m\nclient-output-buffer-limit normal 1k 0 1s\nrepl-backlog-size \"1 MiB\"\n"), 0o600))
-	require.NoError(t, conf.Rewrite(path, nil, plainLine))
-	content, err := os.ReadFile(path)
-	require.NoError(t, err)
-	require.Equal(t, kept+"lua-time-limit 5000\nclient-output-buffer-limit pubsub 1024 0 60\nclient-output-buffer-limit normal 1000 0 1\nrepl-backlog-size 1048576\n", string(content))
 }
 
 func TestRefusalOfAnOptionNamesItsCommand(t *testing.T) {

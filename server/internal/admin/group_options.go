@@ -53,10 +53,6 @@ func (s *Service) setOption(c Conn, args [][]byte) {
 	switch v := s.Router.View(); {
 	case v.Stateless:
 		reply = errorValue(release.NotKnownYet)
-	case v.Known && v.Level < release.GroupOptions:
-		reply = errorValue(release.TooNew("DISKV.OPTION", release.GroupOptions, v.Level))
-	case v.Known && v.Level < release.EncryptedBackups && edit.Option == groupopt.BackupKey:
-		reply = errorValue(release.TooNew(edit.Option.String(), release.EncryptedBackups, v.Level))
 	case edit.Option == groupopt.Forward && ofCluster:
 		reply = s.setClusterForward(c, edit.Value == "yes")
 	case v.InCluster() && edit.Option.OfShardmasters():
@@ -246,9 +242,6 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 	}
 	field(w, "options_stored", strings.Join(stored, " "))
 	field(w, "member_max_memory", s.opts.MaxMemoryBytes)
-	if st.Levels.Group < release.RoomForData {
-		field(w, "member_max_memory_earlier", s.opts.EarlierMaxMemory())
-	}
 	field(w, "member_max_memory_needed", st.MemoryNeeded)
 	if collector.LimitIsTooLow() {
 		field(w, "member_max_memory_too_low", 1)
@@ -260,8 +253,8 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 // demandFacts returns the names and values by which a new member learns what the group asks of it.
 func (s *Service) demandFacts(st *node.Status) []string {
 	// A single voter stores its flags at once, so a newcomer need not wait for that.
-	prompt := st.Levels.Group >= release.GroupOptions && st.Membership.Voters == paxos.Only(st.Identity.Index)
-	facts := []string{"level", fmt.Sprint(uint16(st.Levels.Group)), "memory-needed", fmt.Sprint(st.MemoryNeeded)}
+	prompt := st.Membership.Voters == paxos.Only(st.Identity.Index)
+	facts := []string{"level", fmt.Sprint(uint16(max(st.Levels.Group, release.Floor))), "memory-needed", fmt.Sprint(st.MemoryNeeded)}
 	for o := range groupopt.Count {
 		facts = append(facts, "option-"+o.String(), st.Shared.Values[o])
 		if st.Shared.Stored.Has(o) || prompt && st.Shared.Flags.Named.Has(o) {

@@ -80,14 +80,14 @@ func timeScript(script string, level release.Level, now func() time.Time) (time.
 }
 
 // infoSpeed writes command-time-limit, and the time that it means at this member.
-func (s *Service) infoSpeed(w *strings.Builder, st node.Status) {
-	if s.opts.Shardmaster() || st.Levels.Group < release.CommandTimeLimit {
+func (s *Service) infoSpeed(w *strings.Builder, _ node.Status) {
+	if s.opts.Shardmaster() {
 		return
 	}
 	i := slices.IndexFunc(kv.GroupSettings, func(g *kv.GroupSetting) bool { return g.Name == timeLimitSetting })
 	limit := s.applied(kv.GroupSettings[i])
 	field(w, "command_time_limit_ms", limit)
-	took, err := s.speed.realTime(time.Duration(limit)*time.Millisecond, st.Levels.Group, time.Now)
+	took, err := s.speed.realTime(time.Duration(limit)*time.Millisecond, s.Router.View().Level, time.Now)
 	if err != nil {
 		s.Node.Logger().Warn("cannot measure the real time of command-time-limit", "error", err)
 		return

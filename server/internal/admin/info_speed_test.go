@@ -10,7 +10,7 @@ import (
 )
 
 func TestRealTimeOfTheLimit(t *testing.T) {
-	for _, level := range []release.Level{release.CommandTimeLimit, release.Current} {
+	for _, level := range []release.Level{release.Floor, release.Current} {
 		var m speedometer
 		clock, step := time.Unix(1, 0), 2*sampleLimit
 		now := func() time.Time {

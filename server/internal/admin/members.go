@@ -211,11 +211,8 @@ func (s *Service) askLeader(words [][]byte) resp.Value {
 		return errorValue("TRYAGAIN " + v.Why)
 	}
 	reply := s.Router.QueryLeader(leaderPatience, slices.Concat(arguments("DISKV.MEMBER", "MEMBERS"), words))
-	switch code := verdict.CodeOf(reply.Err()); {
-	case reply.Kind == 0, code == verdict.Loading, code == verdict.ClusterDown:
+	if code := verdict.CodeOf(reply.Err()); reply.Kind == 0 || code == verdict.Loading || code == verdict.ClusterDown {
 		return errorValue(fmt.Sprintf("TRYAGAIN the leader, member %d at %s, does not answer", v.Leader, v.LeaderAddr))
-	case strings.HasPrefix(string(reply.Str), "ERR unknown command"):
-		return errorValue(fmt.Sprintf("ERR the leader, member %d, runs an older release: upgrade it first, see diskvctl upgrade status", v.Leader))
 	}
 	return reply
 }

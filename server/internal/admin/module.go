@@ -25,10 +25,12 @@ var moduleCommands = container(&kv.Spec{Name: "module", Arity: -2, Flags: kv.Adm
 		Syntax: "name", Summary: "Is refused.", Run: (*Service).moduleUnload},
 )
 
-// modules returns the modules whose commands the member executes now.
+// modules returns the modules whose commands the member executes.
 func (s *Service) modules() []datatype.Module {
-	level := s.Router.View().Level
-	return slices.DeleteFunc(slices.Clone(datatype.Modules), func(m datatype.Module) bool { return m.Level > level || s.opts.Shardmaster() })
+	if s.opts.Shardmaster() {
+		return nil
+	}
+	return datatype.Modules
 }
 
 // AppendModules appends the list of MODULE LIST and HELLO.

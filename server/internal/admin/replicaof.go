@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/sockets"
 	"diskv/kv"
@@ -79,11 +78,8 @@ var hostName = regexp.MustCompile(`^[\w.-]{1,253}$`)
 
 // cannotFollow returns the reason why the group can have no source, or an empty string.
 func (s *Service) cannotFollow() string {
-	switch level := s.Router.View().Level; {
-	case !s.Router.View().Plain():
+	if !s.Router.View().Plain() {
 		return "REPLICAOF not allowed in cluster mode. Only a plain group can follow a server: use diskvctl import"
-	case level < release.ReplicaOf:
-		return strings.TrimPrefix(release.TooNew("REPLICAOF", release.ReplicaOf, level), "ERR ")
 	}
 	return ""
 }

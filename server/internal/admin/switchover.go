@@ -3,7 +3,6 @@ package admin
 import (
 	"strings"
 
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/kv"
 	"diskv/replica"
@@ -26,8 +25,6 @@ func (s *Service) migrate(c Conn, args [][]byte) {
 		c.Fail("ERR only a plain group can follow a server: use diskvctl import")
 	case !v.Known:
 		c.Fail("CLUSTERDOWN " + v.Why)
-	case v.Level < release.Switchover:
-		c.Fail(release.TooNew("DISKV.MIGRATE", release.Switchover, v.Level))
 	case len(args) == 2:
 		s.editMove(c, args[1])
 	default:
@@ -59,12 +56,9 @@ func (s *Service) showMove(c Conn) {
 
 func (s *Service) editMove(c Conn, encoded []byte) {
 	e, err := switchover.DecodeEdit(encoded)
-	switch level := s.Router.View().Level; {
+	switch {
 	case err != nil:
 		c.Fail("ERR " + err.Error())
-		return
-	case e.Guarded && level < release.GuardedWayBack: // a member of release 0.3 must not meet it in the log
-		c.Fail(release.TooNew("--keep-way-back", release.GuardedWayBack, level))
 		return
 	case e.Phase == switchover.Following && e.Source != "" && s.isMember(e.Source):
 		c.Fail("ERR " + e.Source + " is a member of this group, which cannot follow itself: name the server that has the data")

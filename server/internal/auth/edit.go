@@ -38,7 +38,7 @@ func (u *Users) Newest() *acl.Users {
 // AwaitCluster lets the group learn the edits that it has missed, because an edit replaces the whole
 // user at all groups.
 func (u *Users) AwaitCluster() (refusal string) {
-	if !u.router.View().SharesSetup() || u.router.HasPrograms() {
+	if !u.router.View().SharesPrograms() || u.router.HasPrograms() {
 		return ""
 	}
 	if !u.router.AwaitPrograms() {
@@ -74,7 +74,7 @@ func includes(now, before *acl.Users, args [][]byte) bool {
 // Spread gives an executed edit to the other groups and the shardmasters. before are the users without it. It returns an
 // error reply if a group may lack a revocation.
 func (u *Users) Spread(before *acl.Users, args [][]byte) (failure string) {
-	if !u.router.View().SharesSetup() {
+	if !u.router.View().SharesPrograms() {
 		return ""
 	}
 	missing, err := u.router.Spread(migrate.Setup)

@@ -103,8 +103,8 @@ func (req *Request) Redirect(d route.Destination) string {
 	}
 }
 
-// movedAddress returns an address for MOVED. Redis writes an IPv6 host without brackets. The
-// members, tools and Go clients of release 0.1 need them, and their commands reveal them.
+// movedAddress returns an address for MOVED. Redis writes an IPv6 host without brackets. Our own
+// programs get them, and their commands reveal them.
 func (req *Request) movedAddress(address string) string {
 	if req.Native || !strings.HasPrefix(address, "[") {
 		return address

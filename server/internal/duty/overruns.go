@@ -3,7 +3,6 @@ package duty
 import (
 	"time"
 
-	"diskv/internal/release"
 	"diskv/replica"
 	"diskv/server/node"
 )
@@ -29,9 +28,6 @@ func (d *Duties) reportOverruns(r *replica.Replica, now time.Duration) {
 			attrs = append(attrs, "script", o.Script)
 		}
 		attrs = append(attrs, "reply", o.Refusal)
-		if r.Level() < release.CommandTimeLimit {
-			attrs = append(attrs, "next", "feature level 0.2 allows far more: run diskvctl upgrade finish")
-		}
 		d.node.Logger().Warn("refused a command that needs too much time or memory", attrs...)
 	}
 }

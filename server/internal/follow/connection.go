@@ -13,8 +13,8 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/deeppaths"
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/upstream"
 )
 
@@ -121,7 +121,7 @@ func (c *connection) introduce() (err error) {
 		return err
 	}
 	capabilities := []string{"REPLCONF", "capa", "eof", "capa", "psync2"}
-	if c.info["cluster_id"] != "" && c.link.level >= release.IdempotentProducers {
+	if c.info["cluster_id"] != "" {
 		capabilities = append(capabilities, "capa", "diskv-0.3")
 	}
 	if _, err := c.socket.ask(capabilities...); err != nil && !refused(err) {
@@ -182,14 +182,14 @@ func (c *connection) stream(from upstream.Position) error {
 	}
 	c.socket.beforeRead = flush
 	units := upstream.NewStream(c.socket.in, int(l.steps.MaxValue)+unitSlack)
-	units.Translate = l.translate
+	units.Translate = indexdef.FromStream
 	for {
 		u, asks, err := units.Next()
 		if err == nil {
-			err = c.edits.mark(u, l.has)
+			err = c.edits.mark(u)
 		}
 		if err == nil {
-			err = markDeepPaths(u, c.deep, l.has)
+			markDeepPaths(u, c.deep)
 		}
 		if errors.Is(err, upstream.ErrTooLarge) && c.info["cluster_id"] != "" { // diskv sends the effects of a script, however large
 			l.impassable = upstream.Position{ID: from.ID, Offset: after.offset}

@@ -11,7 +11,6 @@ import (
 
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/upstream"
 	"diskv/kv"
 )
@@ -57,7 +56,7 @@ func (c *connection) copy(at upstream.Position) error {
 
 // readOptions describe what the group can hold.
 func (l *link) readOptions() ingest.Options {
-	return ingest.Options{MaxValue: int(l.steps.MaxValue), Lacks: func(needed release.Level) bool { return l.level < needed }}
+	return ingest.Options{MaxValue: int(l.steps.MaxValue)}
 }
 
 // stage logs the content of an RDB, and then the switch to it.

@@ -2,11 +2,9 @@ package follow
 
 import (
 	"fmt"
-	"slices"
 
 	"diskv/internal/redis/deeppaths"
 	"diskv/internal/redis/valkeyjson"
-	"diskv/internal/release"
 	"diskv/internal/state/upstream"
 )
 
@@ -31,31 +29,18 @@ func editsOf(i info, knowsVersion bool) edits {
 }
 
 // mark gives the edits of a unit their meaning. It fails at one that the group might apply differently.
-func (e edits) mark(u *upstream.Unit, has func(release.Level) bool) error {
-	for i := 0; i < len(u.Commands); i++ {
-		args := u.Commands[i]
+func (e edits) mark(u *upstream.Unit) error {
+	for i, args := range u.Commands {
 		switch {
 		case e == editsOfRedis || !valkeyjson.IsEdit(args):
-		case e == editsOfValkey && has(release.ModuleStreams):
-			u.Commands[i] = valkeyjson.Mark(args)
-		case e == editsOfValkey && valkeyjson.Agree(args):
-			u.Commands = slices.Insert(u.Commands, i+1, persists(args)...)
-		case valkeyjson.Agree(args) && len(valkeyjson.Replaced(args)) == 0:
 		case e == editsOfValkey:
-			return final{fmt.Errorf("%s has another meaning in Valkey, which the group lacks until diskvctl upgrade finish", upstream.Describe(args))}
+			u.Commands[i] = valkeyjson.Mark(args)
+		case valkeyjson.Agree(args) && len(valkeyjson.Replaced(args)) == 0:
 		default:
 			return final{fmt.Errorf("%s has another meaning in Valkey, and the source does not say what it is: give the user +info", upstream.Describe(args))}
 		}
 	}
 	return nil
-}
-
-// persists returns the commands that drop the expiries which an edit has dropped in Valkey.
-func persists(edit [][]byte) (commands [][][]byte) {
-	for _, key := range valkeyjson.Replaced(edit) {
-		commands = append(commands, [][]byte{[]byte("PERSIST"), key})
-	}
-	return commands
 }
 
 // askDeepPaths learns whether the edits of the source create missing objects. That cannot change while it runs.
@@ -77,16 +62,11 @@ func (c *connection) askDeepPaths() (deeppaths.Setting, error) {
 	return deeppaths.Off, err
 }
 
-// markDeepPaths gives the edits of a unit the setting of their source. It fails at one that the group might drop.
-func markDeepPaths(u *upstream.Unit, setting deeppaths.Setting, has func(release.Level) bool) error {
+// markDeepPaths gives the edits of a unit the setting of their source.
+func markDeepPaths(u *upstream.Unit, setting deeppaths.Setting) {
 	for i, args := range u.Commands {
-		switch {
-		case setting == deeppaths.Off || !deeppaths.Concerns(args):
-		case has(release.DeepPaths):
+		if setting != deeppaths.Off && deeppaths.Concerns(args) {
 			u.Commands[i] = setting.Mark(args)
-		case setting != deeppaths.Unknown: // a link to an older Redis must outlast the upgrade of the group
-			return final{fmt.Errorf("%s may create objects by %s, which the group lacks until diskvctl upgrade finish", upstream.Describe(args), deeppaths.Parameter)}
 		}
 	}
-	return nil
 }

@@ -2,7 +2,6 @@ package follow
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -13,8 +12,6 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
-	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -27,7 +24,7 @@ import (
 
 // sourceIndexes are the indexes of one full copy.
 type sourceIndexes struct {
-	ask func() ([]indexdef.Info, error) // nil: the feature level has no indexes
+	ask func() ([]indexdef.Info, error)
 
 	expected bool // the source has the module
 	before   []indexdef.Info
@@ -39,10 +36,8 @@ type sourceIndexes struct {
 
 // expect precedes PSYNC at a source that has the module.
 func (x *sourceIndexes) expect() {
-	x.expected = x.ask != nil
-	if x.expected {
-		x.before, _ = x.ask() // a lasting failure shows again in settle
-	}
+	x.expected = true
+	x.before, _ = x.ask() // a lasting failure shows again in settle
 }
 
 // settle learns the definitions at its first call. The error matters only if the copy has indexes.
@@ -95,11 +90,8 @@ func (c *indexedCopy) read(in *bufio.Reader, o ingest.Options) error {
 }
 
 func (c *indexedCopy) Note(n ingest.Note) error {
-	switch {
-	case !n.UnreadIndexes:
+	if !n.UnreadIndexes {
 		return c.Receiver.Note(n)
-	case c.indexes.ask == nil:
-		return c.Receiver.Note(ingest.Note{Text: noIndexes})
 	}
 	c.failure = c.indexes.settle()
 	if c.failure != nil || c.defined {
@@ -127,9 +119,7 @@ func (c *indexedCopy) define() (err error) {
 
 // prepareIndexes precedes PSYNC. The copy of a diskv has its definitions in a readable form.
 func (c *connection) prepareIndexes(ctx context.Context) {
-	if c.link.level >= release.Indexes {
-		c.indexes.ask = func() ([]indexdef.Info, error) { return c.askIndexes(ctx) }
-	}
+	c.indexes.ask = func() ([]indexdef.Info, error) { return c.askIndexes(ctx) }
 	if c.info[searchModule] != "" && c.info["cluster_id"] == "" {
 		c.indexes.expect()
 	}
@@ -159,21 +149,6 @@ func (c *connection) askIndexes(ctx context.Context) ([]indexdef.Info, error) {
 	}
 	return all, err
 }
-
-// translate is [indexdef.FromStream] for a group that has indexes.
-func (l *link) translate(args [][]byte) [][]byte {
-	own := indexdef.FromStream(args)
-	if l.level >= release.Indexes || len(own) == 0 || bytes.Equal(own[0], args[0]) {
-		return own
-	}
-	if l.has(release.Indexes) {
-		return own
-	}
-	l.node.Logger().Warn(noIndexes, "command", upstream.Describe(own))
-	return args
-}
-
-const noIndexes = "search indexes are left out, because the group has none before diskvctl upgrade finish: after that, take a new full copy with REPLICAOF NO ONE and REPLICAOF"
 
 // asServer uses the socket for nested replies. No other use may follow.
 func (s *socket) asServer() indexdef.Server {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"diskv/internal/redis/rdb"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/node"
@@ -71,8 +70,7 @@ func (c *connection) rememberAge() error {
 	}
 	unset := false
 	err := c.link.node.Do(func(r *replica.Replica) {
-		s := node.StoreOf(r)
-		unset = s.Level() >= release.ReplicaDialects && s.Dialect() == rdb.AnyDialect
+		unset = node.StoreOf(r).Dialect() == rdb.AnyDialect
 	})
 	if unset {
 		c.link.node.Logger().Info("the source is a Redis 6.2, so the group sets rdb-dialect for the way back", "rdb-dialect", rdb.Redis62.String())

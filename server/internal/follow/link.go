@@ -24,7 +24,6 @@ const window = 8
 type link struct {
 	node  *node.Node
 	steps upstream.Link
-	level release.Level // of the group, at the last look at its state
 	ctx   context.Context
 	end   context.CancelCauseFunc
 
@@ -49,22 +48,14 @@ func newLink(ctx context.Context, n *node.Node) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.steps = upstream.Link{Number: st.Link + 1, MaxValue: uint32(o.ValueLimit(release.LargeCommands)), Databases: uint8(n.Shared().Databases)}
+	l.steps = upstream.Link{Number: st.Link + 1, MaxValue: uint32(o.ValueLimit(release.Floor)), Databases: uint8(n.Shared().Databases)}
 	l.ctx, l.end = context.WithCancelCause(ctx)
 	return l, nil
 }
 
 func (l *link) state() (st upstream.State, err error) {
-	err = l.node.DoBetweenCommands(func(r *replica.Replica) { st, l.level = *node.StoreOf(r).Source(), node.StoreOf(r).Level() })
+	err = l.node.DoBetweenCommands(func(r *replica.Replica) { st = *node.StoreOf(r).Source() })
 	return st, err
-}
-
-// has reports whether the group has a feature level. That may rise during a connection.
-func (l *link) has(needed release.Level) bool {
-	if l.level < needed {
-		_, _ = l.state() // after an error the level stays
-	}
-	return l.level >= needed
 }
 
 // progress is the place in the stream after a step.

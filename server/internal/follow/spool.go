@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"diskv/internal/redis/ingest"
-	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/internal/state/upstream"
 	"diskv/paxos"
@@ -26,7 +25,7 @@ func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
 	used, _ := strconv.ParseInt(c.info["used_memory"], 10, 64)
 	err = c.link.node.Do(func(r *replica.Replica) {
 		s := node.StoreOf(r)
-		crowded = s.Level() >= release.CopyFromDisk && s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > node.CapacityOf(r, roomOf(r))-s.Memory())
+		crowded = s.Keys() > 0 && (c.state.WasCrowded() || max(used, size) > node.CapacityOf(r, roomOf(r))-s.Memory())
 	})
 	return crowded, err
 }

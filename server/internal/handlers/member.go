@@ -16,7 +16,7 @@ import (
 )
 
 // memberHandlers implement DISKV.MEMBER, with which members ask each other about matters
-// outside the state. Release 0.1 refuses it, and then counts as a member without an answer.
+// outside the state.
 var memberHandlers = container(&kv.Spec{Name: "diskv.member", Arity: -2, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.2.0",
 	Complexity: "O(N) where N is the number of connections", Summary: "Answers another member."}, nil,
 	subcommand{name: "after", arity: 3, since: "0.6.0",

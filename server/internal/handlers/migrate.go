@@ -56,6 +56,6 @@ func migrateKeys(c *Client, args [][]byte) {
 // migrateSource implements [keytransfer.Source].
 type migrateSource struct{ c *Client }
 
-func (s migrateSource) Permit(key []byte) string { return s.c.session.SetPurpose(kv.ForMigrate, key) }
+func (s migrateSource) Permit() string { return s.c.session.SetPurpose(kv.ForMigrate) }
 
 func (s migrateSource) Execute(args [][]byte) resp.Value { return s.c.pipeline.Ask(args) }

@@ -2,6 +2,7 @@ package handlers
 
 import (
 	"bytes"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"diskv/server/node"
 	"diskv/shard"
 	"diskv/shard/mark"
+	"diskv/shard/migrate"
 )
 
 var migrationHandlers = []handler{
@@ -49,7 +51,7 @@ func pull(c *Client, args [][]byte) {
 	if len(args) > 6 {
 		lineage, err = strconv.ParseUint(string(args[6]), 10, 64)
 	}
-	level := uint64(release.First)
+	level := uint64(release.Floor)
 	if len(args) > 7 && err == nil {
 		level, err = strconv.ParseUint(string(args[7]), 10, 16)
 	}
@@ -68,6 +70,10 @@ func pull(c *Client, args [][]byte) {
 	}
 	if !c.session.IsMember() {
 		c.fail(session.ErrNoMember)
+		return
+	}
+	if release.Level(level) < release.Floor {
+		c.fail(fmt.Sprintf("%s the asking group is below feature level %v: start all its members with this release", migrate.CodeNotYet, release.Floor))
 		return
 	}
 	piece, refusal := c.member.Router.Pull(nil, free, heir, release.Level(level), lineage, uint64(config), shard.GroupID(to), args[3], limit, offset)

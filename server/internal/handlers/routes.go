@@ -11,8 +11,7 @@ import (
 	"diskv/server/internal/command"
 )
 
-// routeHandlers implement DISKV.ROUTES. IDENTITY is a subcommand, because release 0.1
-// then refuses it with another error than Redis does.
+// routeHandlers implement DISKV.ROUTES.
 var routeHandlers = container(command.Routes, routes,
 	subcommand{name: "identity", arity: 2, flags: kv.NoAuth, since: "0.2.0", summary: "Names the group of the member, before a login.", run: identity, usage: []string{
 		"(no subcommand)", "    Return the members of each range of shards, the leader first.",

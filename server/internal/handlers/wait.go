@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -94,9 +93,9 @@ func awaitFollowers(c *Client, want int64, timeout time.Duration) (n int64, ok b
 	return n, ok
 }
 
-// countsAway reports whether a follower answers WAIT, instead of refusing it as release 0.1 does.
+// countsAway reports whether a follower answers WAIT, instead of refusing it as a replica of Redis does.
 func countsAway(c *Client) bool {
-	return c.appearance().Standalone() || c.session.Forwards() && c.member.Router.View().Level >= release.WaitAtFollowers
+	return c.appearance().Standalone() || c.session.Forwards()
 }
 
 // followersWith counts the followers that durably hold everything up to a slot, as far

@@ -79,7 +79,7 @@ func (h *Heir) Run() {
 // due reports whether this member leads a group that follows the options of a cluster.
 func (h *Heir) due() bool {
 	v, shared := h.router.View(), h.node.Shared()
-	if !v.Leading || !v.InCluster() || v.Level < release.GroupOptions {
+	if !v.Leading || !v.InCluster() {
 		return false
 	}
 	return v.Level >= release.ClusterBackups || shared.Values[groupopt.Archive] == "" && !shared.Stored.Has(groupopt.Archive)
@@ -119,9 +119,6 @@ func (h *Heir) take(ctx context.Context, mayShorten bool) error {
 		return err
 	}
 	if cluster.keys != "" {
-		if level := h.router.View().Level; level < release.EncryptedBackups {
-			return fmt.Errorf("the cluster encrypts its backups, which feature level %v cannot: see diskvctl upgrade status", level)
-		}
 		h.propose(groupopt.BackupKey, own, cluster.keys)
 	} else if key := own[groupopt.BackupKey]; key != "" && !cluster.hasChosen(groupopt.BackupKey) { // or its shards would move to plain text
 		h.router.SetOptionAt(ctx, h.router.Shardmasters(), groupopt.BackupKey, key)
@@ -168,8 +165,6 @@ func (h *Heir) Check(ctx context.Context) error {
 		return h.probe(ctx, cluster, own)
 	case shared.Stored.Has(groupopt.Archive):
 		return errors.New("its group has turned the archive off: run diskvctl option set archive " + input.ShellWord(cluster.location) + " for that group")
-	case release.Lacks(cluster.level, release.GroupOptions):
-		return fmt.Errorf("below feature level %v a group cannot take the archive of its cluster: give its members the --archive of the shardmasters", release.GroupOptions)
 	}
 	return h.probe(ctx, cluster, cluster.location)
 }
@@ -181,7 +176,6 @@ type clusterArchive struct {
 	stored              []string // names of the options that they have logged
 	begun               bool     // they have written to the location
 	history             archive.ID
-	level               string // of the shardmasters
 }
 
 func (c *clusterArchive) hasChosen(o groupopt.Option) bool {
@@ -197,7 +191,7 @@ func (h *Heir) ask() (*clusterArchive, error) {
 		}
 		cluster, _ := strconv.ParseUint(info["cluster_id"], 16, 64)
 		return &clusterArchive{
-			location: groupopt.Unquote(info["option_archive"]), retention: info["option_archive_retention"], level: info["feature_level"],
+			location: groupopt.Unquote(info["option_archive"]), retention: info["option_archive_retention"],
 			keys: groupopt.Unquote(info["option_backup_public_key"]), stored: strings.Fields(info["options_stored"]),
 			begun:   info["archive_enabled"] == "1" && info["archive_begun"] != "0" && info["archive_slot"] != "0",
 			history: archive.ID{Service: paxos.ServiceShardmaster, Cluster: paxos.ClusterID(cluster)},

@@ -21,8 +21,8 @@ import (
 
 // Source is the group that has the keys, as the client of MIGRATE sees it.
 type Source interface {
-	// Permit returns the error if the client may not move a key.
-	Permit(key []byte) (refusal string)
+	// Permit makes the next commands need the client's permission for MIGRATE, or returns a refusal.
+	Permit() (refusal string)
 	Execute(args [][]byte) resp.Value
 }
 
@@ -60,7 +60,7 @@ func (t *Transfer) Run(keys [][]byte) (found bool, failure string) {
 // move moves one key. A fatal failure also concerns the remaining keys.
 func (t *Transfer) move(key []byte) (failure string, fatal bool) {
 	of := func(name string) [][]byte { return [][]byte{[]byte(name), key} }
-	if refusal := t.From.Permit(key); refusal != "" {
+	if refusal := t.From.Permit(); refusal != "" {
 		return t.sourceFailure(key, resp.Value{Kind: resp.KindError, Str: []byte(refusal)}), true
 	}
 	token := t.From.Execute(of("DISKV.WATCH"))

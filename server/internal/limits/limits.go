@@ -1,7 +1,7 @@
 // Package limits bounds the size of commands and transactions, and words their refusals.
 //
 // A command is in memory several times on its way to the store, and every member must be able to take it. So
-// the bounds follow from --max-memory and from the feature level. Without them one client could end all members.
+// the bounds follow from --max-memory. Without them one client could end all members.
 package limits
 
 import (
@@ -13,8 +13,8 @@ import (
 	"diskv/server/config"
 )
 
-// Sizes bounds the commands and transactions of clients at one feature level.
-type Sizes struct {
+// Limits bounds the commands and transactions of clients. It never changes.
+type Limits struct {
 	value   int // bytes of one argument or stored value
 	framing int // bytes that the payload of RESTORE may have beyond that
 	args    int // arguments of a command, or of all commands of a transaction
@@ -37,77 +37,50 @@ const (
 	watchMemory = 4 * argumentMemory
 )
 
-// Limits has the bounds of one member. Any goroutine may use it.
-type Limits struct {
-	opts        *config.Options
-	level       func() release.Level
-	queuedBytes int
-}
-
-// New returns the bounds for some options. level returns the present feature level, and must not block.
-// queuedBytes is the memory of a queued command beside its arguments.
-func New(o *config.Options, level func() release.Level, queuedBytes int) *Limits {
-	return &Limits{opts: o, level: level, queuedBytes: queuedBytes}
-}
-
-// At returns the bounds at a feature level. Pollers call it, so it must not block.
-func (l *Limits) At(level release.Level) Sizes {
-	if level < release.LargeCommands || l.opts.Shardmaster() {
-		return Sizes{value: l.opts.ValueLimit(release.First), args: resp.DefaultMaxArgs, Queued: kv.MaxTransaction, Watched: kv.MaxWatched}
+// New returns the bounds for some options. queuedBytes is the memory of a queued command beside its arguments.
+func New(o *config.Options, queuedBytes int) *Limits {
+	if o.Shardmaster() {
+		return Least(o)
 	}
-	lists := int(max(l.opts.MaxMemoryBytes/listShare, minListMemory))
-	return Sizes{
-		value:   l.opts.ValueLimit(level),
+	lists := int(max(o.MaxMemoryBytes/listShare, minListMemory))
+	return &Limits{
+		value:   o.ValueLimit(release.Floor),
 		framing: payloadFraming,
 		args:    min(lists/argumentMemory, resp.MostArgs),
-		Queued:  lists / l.queuedBytes,
+		Queued:  lists / queuedBytes,
 		Watched: lists / watchMemory,
 	}
 }
 
-// Now returns the bounds at the present feature level.
-func (l *Limits) Now() Sizes { return l.At(l.level()) }
+// Least returns the bounds of a shardmaster, which hold at any member.
+func Least(o *config.Options) *Limits {
+	return &Limits{value: min(o.MaxValueBytes, config.MaxValueLimit), args: resp.DefaultMaxArgs, Queued: kv.MaxTransaction, Watched: kv.MaxWatched}
+}
 
 // Reader returns the bounds for the reader of a connection.
-func (s Sizes) Reader() resp.Limits {
-	return resp.Limits{Bulk: int64(s.value), Command: int64(s.value) + CommandOverhead, Args: s.args, Framing: int64(s.framing)}
+func (l *Limits) Reader() resp.Limits {
+	return resp.Limits{Bulk: int64(l.value), Command: int64(l.value) + CommandOverhead, Args: l.args, Framing: int64(l.framing)}
 }
 
 // Room returns the size limit of a transaction. Any member must accept its DISKV.EXEC
 // as one command.
-func (s Sizes) Room() int { return s.value + CommandOverhead/2 }
-
-// upgradeHint belongs to a refusal that the next feature level would avoid.
-const upgradeHint = "; feature level 0.2 allows more after diskvctl upgrade finish"
-
-// hint returns upgradeHint if a bound of the next feature level is higher.
-func (l *Limits) hint(bound func(Sizes) int) string {
-	if bound(l.Now()) < bound(l.At(release.LargeCommands)) {
-		return upgradeHint
-	}
-	return ""
-}
+func (l *Limits) Room() int { return l.value + CommandOverhead/2 }
 
 // TooLarge returns the refusal of a command that the reader has skipped. Members recognize
 // it by the flag at its end.
 func (l *Limits) TooLarge(limit *resp.LimitError) string {
 	if limit.What == resp.TooManyArgs {
-		return fmt.Sprintf("ERR %v%s (--max-memory)", limit, l.hint(func(s Sizes) int { return s.args }))
+		return fmt.Sprintf("ERR %v (--max-memory)", limit)
 	}
-	return fmt.Sprintf("ERR %v%s (--max-value-bytes)", limit, l.hint(Sizes.Room))
+	return fmt.Sprintf("ERR %v (--max-value-bytes)", limit)
 }
 
 // NoRoom returns the refusal of a transaction with too many bytes.
 func (l *Limits) NoRoom() string {
-	return fmt.Sprintf("ERR a transaction can have %d bytes at most: send fewer or smaller commands, or raise --max-value-bytes%s",
-		l.Now().Room(), l.hint(Sizes.Room))
+	return fmt.Sprintf("ERR a transaction can have %d bytes at most: send fewer or smaller commands, or raise --max-value-bytes", l.Room())
 }
 
 // QueueFull returns the refusal of a transaction with too many commands.
 func (l *Limits) QueueFull() string {
-	remedy := l.hint(func(s Sizes) int { return s.Queued })
-	if remedy == "" {
-		remedy = ": split it up, or raise --max-memory"
-	}
-	return fmt.Sprintf("ERR a transaction can have %d commands at most%s", l.Now().Queued, remedy)
+	return fmt.Sprintf("ERR a transaction can have %d commands at most: split it up, or raise --max-memory", l.Queued)
 }

@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/replica"
@@ -30,25 +29,20 @@ var errUncountable = []byte("-ERR not executed: the script publishes to another 
 // so it must not block.
 func (r *resolver) stampAudience(req *command.Request) {
 	view := r.member.Router.View()
-	refusable := view.Level >= release.PipelinedAudience || !r.conn.In.Partial() // otherwise later commands would wait for its reply
 	switch {
-	case view.Level < release.StampedAudience || r.session.Tx.Open:
-	case !r.member.Subscribers.Directory.Active():
-		req.Command.Audience = r.member.Subscribers.Census.Audience()
+	case r.session.Tx.Open:
 	case !req.Write && req.Spec.RunsScript() && !countsOtherGroups(view):
 		req.StampedAt = r.member.Subscribers.Directory.Version()
 		r.member.Subscribers.Directory.StampQuery(&req.Command)
 	case !req.MayPublish():
-	case refusable && countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
+	case countsOtherGroups(view) && req.Spec.Flags&kv.PubSub == 0:
 		req.Command.Audience, req.Command.Counts = kv.FullAudience, audience.Stamp{byte(audience.Refusable)} // only foresee and recount ask the other groups
 		req.CountsFirst = r.member.Subscribers.Directory.SpendCredit(&req.Command)
 	default:
-		if view.Level >= release.PipelinedAudience {
-			req.StampedAt = r.member.Subscribers.Directory.Version()
-		}
-		r.member.Subscribers.Directory.Stamp(&req.Command, refusable)
+		req.StampedAt = r.member.Subscribers.Directory.Version()
+		r.member.Subscribers.Directory.Stamp(&req.Command, true)
 	}
-	if counts := req.Command.Counts; counts.Has(audience.Refusable) && view.Level >= release.SeededAttempts {
+	if counts := req.Command.Counts; counts.Has(audience.Refusable) {
 		req.Command.Counts = counts.WithSeed(rand.Uint64())
 	}
 }
@@ -166,7 +160,6 @@ func (m *Member) countReceivers(channels []audience.Uncounted) []audience.Receiv
 
 // nextStamp returns the stamp for the next attempt of a refused request.
 func (e *executor) nextStamp(req *request) audience.Stamp {
-	directory, view := e.member.Subscribers.Directory, e.member.Router.View()
 	looksAhead := e.member.paysToLookAhead(req)
 	if looksAhead && req.recounts == recountsAhead+1 || !looksAhead && req.recounts > 1 {
 		if all := e.member.completeStamp(); all != nil {
@@ -175,9 +168,7 @@ func (e *executor) nextStamp(req *request) audience.Stamp {
 	}
 	channels := audience.ReadRefusal(req.reply)
 	counts := e.member.countReceivers(channels)
-	if !countsOtherGroups(view) || view.Level >= release.PipelinedAudience { // before, a stamp would take its own group's count for all
-		directory.Learn(&req.Command, channels)
-	}
+	e.member.Subscribers.Directory.Learn(&req.Command, channels)
 	b := audience.Extend(slices.Clone(req.Command.Counts))
 	for i, channel := range channels {
 		b.Add(audience.TopicOf(channel.Kind, channel.Name), counts[i])
@@ -190,11 +181,10 @@ func (e *executor) nextStamp(req *request) audience.Stamp {
 
 // paysToLookAhead reports whether a request can look ahead, and the counts of all topics would cost more. It may wait for a member that has just come.
 func (m *Member) paysToLookAhead(req *request) bool {
-	view := m.Router.View()
-	if view.Level < release.LookingAhead || !req.Spec.RunsScript() {
+	if !req.Spec.RunsScript() {
 		return false
 	}
-	if countsOtherGroups(view) {
+	if countsOtherGroups(m.Router.View()) {
 		return true
 	}
 	all := m.Subscribers.Directory.CompleteStamp(cheapStamp)

@@ -9,7 +9,7 @@ import (
 	"diskv/server/internal/pubsub"
 )
 
-// patternsAt returns the number of subscribers of each pattern at some members. One before release 0.6 tells only of one for each.
+// patternsAt returns the number of subscribers of each pattern at some members.
 func (m *Member) patternsAt(members []string) (subscribers map[string]int64, complete bool) {
 	subscribers, complete = map[string]int64{}, true
 	for _, patterns := range m.Router.AskMembers(members, command.Args("PUBSUB", "NUMPAT")) {

@@ -8,7 +8,6 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/settle"
 	"diskv/internal/redis/tracking"
-	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv"
@@ -37,7 +36,6 @@ type batch struct {
 	pops     bool              // all its requests are blocking pops; see pops.go
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages batchKind
-	level    release.Level // of the group at its first request
 	batchMemory
 	bytes int // size of the commands
 	words int // their number of arguments
@@ -47,7 +45,6 @@ type batch struct {
 	hasRead    bool // usualReply is known
 	usualReply int  // the mean size of the replies to the last reads, unless it counts as unsent
 
-	onlyPops  bool           // all its commands are in removesItsReply
 	idleKind  idlewrite.Kind // of its first plain write with a trial; 0: none
 	refusable bool           // it has had a trial for full memory
 	followed  bool           // it has had one of an operation that is [command.Request.Followed]
@@ -116,7 +113,7 @@ const (
 // any request.
 func (b *batch) add(req *command.Request, kind batchKind) bool {
 	size := req.Command.Size()
-	held, onlyPops := b.charge(req, kind)
+	held := b.charge(req, kind)
 	if len(b.reqs) == 0 {
 		b.begin(kind)
 		b.conn.BeginBatch(b.memoryWith(req, size))
@@ -182,7 +179,6 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.words += len(req.Command.Args)
 	b.expected += b.probableReply(req)
 	b.held = min(b.held+held, maxHeld)
-	b.onlyPops = onlyPops
 	return true
 }
 
@@ -215,7 +211,7 @@ func (m *batchMemory) forRequests() int {
 // needsCount reports whether the store must count a write and all later ones, so that it can send them back. held is its charge.
 func (b *batch) needsCount(req *command.Request, held int) bool {
 	switch {
-	case req.Encoded != nil || b.level < release.CountedReplies:
+	case req.Encoded != nil:
 		return false
 	case held > 0: // the size of its reply then needs no estimate
 		return true
@@ -233,9 +229,7 @@ func (b *batch) needsCount(req *command.Request, held int) bool {
 func (b *batch) begin(kind batchKind) {
 	b.kind = kind
 	b.listens = b.session.Listens()
-	view := b.member.Router.View()
-	b.level = view.Level
-	b.ordered = kind == writes && repeatsElsewhere(view, b.session.Forwarded)
+	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
 	if b.reqs == nil {
 		b.takeSpare()
 	}
@@ -269,17 +263,12 @@ func (b *batch) takes(req *command.Request, kind batchKind, size int) bool {
 	return b.messages == 0 || !req.MayPublish() // its messages would overtake those of the batch
 }
 
-// charge returns the largest possible reply to a request as far as it counts toward maxHeld, and the next value of onlyPops.
-func (b *batch) charge(req *command.Request, kind batchKind) (held int, onlyPops bool) {
+// charge returns the largest possible reply to a request as far as it counts toward maxHeld.
+func (b *batch) charge(req *command.Request, kind batchKind) int {
 	if kind != writes && kind != forwards {
-		return 0, b.onlyPops
+		return 0
 	}
-	held = min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
-	onlyPops = kind == writes && held > 0 && (len(b.reqs) == 0 || b.onlyPops) && removesItsReply[req.Spec.Name]
-	if onlyPops && b.member.unsent.coversData.Load() {
-		held /= morePops
-	}
-	return held, onlyPops
+	return min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
 }
 
 // encode returns the encoding of a command with about that size. A small one is valid until the batch is reset.
@@ -352,16 +341,9 @@ func (b *batch) reset() {
 const maxReplies = 4 << 20
 
 // maxHeld bounds the replies to commands that cannot be executed in parts, unlike
-// reads. These are forwarded commands, and before [release.CountedReplies] writes that return values. Each
+// reads. These are forwarded commands, and writes that the store does not count. Each
 // counts with its largest possible reply.
 const maxHeld = 64 << 20
-
-// removesItsReply has the commands whose replies together cannot exceed the data. While that is small, a batch takes
-// morePops times as many of them, and a pipeline of pops needs fewer fsyncs. That ends with any other write: after each
-// COPY, a GETDEL can return the same data again.
-var removesItsReply = map[string]bool{"lpop": true, "rpop": true, "spop": true, "zpopmin": true, "zpopmax": true, "getdel": true}
-
-const morePops = 16
 
 // submit passes the next part of the batch to the replica. The requests behind it are Deferred.
 func (b *batch) submit(r *replica.Replica) {

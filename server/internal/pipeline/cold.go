@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -58,10 +59,10 @@ func (b *batch) needsPacing() bool {
 
 // restForLowDisk returns the remaining requests as if they had arrived on a low disk.
 func (b *batch) restForLowDisk() []command.Request {
-	rest, level := b.rest(), b.member.Router.View().Level
+	rest := b.rest()
 	for i := range rest {
 		if req := &rest[i]; req.Grows && req.Encoded == nil {
-			req.Command.LowDisk = req.TakesLowDiskStamp(level)
+			req.Command.LowDisk = req.TakesLowDiskStamp(release.Floor)
 		}
 	}
 	return rest

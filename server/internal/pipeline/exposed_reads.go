@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/internal/redis/settle"
+	"diskv/internal/release"
 	"diskv/server/internal/command"
 )
 
@@ -75,7 +76,7 @@ func (b *batch) logExposed(write *command.Request) bool {
 		return true
 	}
 	for _, k := range r.keys[first:] {
-		if r.isExposed(k) && !b.reqs[k.place].MayBeLogged(b.level) {
+		if r.isExposed(k) && !b.reqs[k.place].MayBeLogged(release.Floor) {
 			return false
 		}
 	}

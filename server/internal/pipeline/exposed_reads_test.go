@@ -6,7 +6,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -21,7 +20,7 @@ func TestAMemberThatForwardsLogsEachReadBeforeAWrite(t *testing.T) {
 		write           string
 		ordered, logged bool
 	}{{"DEL other", false, false}, {"DEL k", false, true}, {"DEL other", true, true}} {
-		b := &batch{kind: writes, level: release.Current, ordered: c.ordered}
+		b := &batch{kind: writes, ordered: c.ordered}
 		b.reqs = []request{{Request: prepare("INCR n"), kind: writes}, {Request: prepare("GET k"), kind: reads}}
 		b.riderKeys.add(&b.reqs[1].Request, 1)
 		require.True(t, b.logExposed(new(prepare(c.write))))

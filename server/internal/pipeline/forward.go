@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/route"
@@ -24,7 +23,7 @@ func (p *Pipeline) BeginForwarded() {
 // repeatsElsewhere reports whether a member repeats the writes of a connection that miss their shard, and the log
 // can keep their order. A client that gets MOVED orders its commands itself, as in Redis Cluster.
 func repeatsElsewhere(v *route.View, forwarded bool) bool {
-	return v.Sharded() && v.Level >= release.OrderedPipelines && (v.Forwards || forwarded)
+	return v.Sharded() && (v.Forwards || forwarded)
 }
 
 // forwardsTo reports whether this member forwards a command with that destination.

@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -56,7 +55,7 @@ func (s *ReplicaShortage) count(r *replica.Replica, self paxos.ReplicaID, wanted
 	}
 	few := len(members) > 0 && lag > 0 && good < wanted
 	s.here.Store(few)
-	if !few || r.Level() < release.ReportedShortage {
+	if !few {
 		return
 	}
 	others := r.Members().All().Without(self)

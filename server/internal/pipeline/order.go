@@ -98,8 +98,7 @@ func (p *Pipeline) isHealthCheck(cmd *command.Command) bool {
 	return cmd.Handler == "ping" && len(cmd.Args[len(cmd.Args)-1]) <= longest && p.session.Subscribed()
 }
 
-// Detachable implements [conn.Service]. A proxy would gain nothing, because it awaits its confirmations. Without a directory,
-// only the writer holds a confirmation back.
+// Detachable implements [conn.Service]. A proxy would gain nothing, because it awaits its confirmations.
 func (p *Pipeline) Detachable() bool {
 	if p.err != nil || p.next.Spec == nil {
 		return false
@@ -108,7 +107,7 @@ func (p *Pipeline) Detachable() bool {
 		return false
 	}
 	follows := p.session.Tx.Open || len(p.executor.batch.reqs) > 0
-	return !follows && !p.session.Relay && p.member.Subscribers.Directory.Active()
+	return !follows && !p.session.Relay
 }
 
 const (

@@ -24,6 +24,7 @@ import (
 	"diskv/server/internal/limits"
 	"diskv/server/internal/movewait"
 	"diskv/server/internal/oncall"
+	"diskv/server/internal/pubsub"
 	"diskv/server/internal/reserve"
 	"diskv/server/internal/session"
 	"diskv/server/internal/settings"
@@ -101,17 +102,23 @@ type stoppedClock struct{ conn.Loop }
 
 func (stoppedClock) Uptime() time.Duration { return time.Second }
 
+// noPeers is the link of a member without others.
+type noPeers struct{}
+
+func (noPeers) SendNote(uint8, []byte) {}
+func (noPeers) Uptime() time.Duration  { return 0 }
+
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	o := &config.Options{Dir: t.TempDir(), Listen: "127.0.0.1:0", Group: 1, MaxMemoryBytes: 1 << 30}
 	require.NoError(t, o.Complete())
 	w := &world{
-		view:   route.View{Members: &paxos.Membership{Voters: paxos.Only(0)}, Forwards: true, Service: paxos.ServicePlain, Level: release.First},
+		view:   route.View{Members: &paxos.Membership{Voters: paxos.Only(0)}, Forwards: true, Service: paxos.ServicePlain, Level: release.Floor},
 		roster: auth.Roster{Users: acl.New(), Loaded: true}, shared: node.Shared{Databases: 16},
 	}
 	env := Env{
 		HotKeys: new(oncall.HotKeys), Replicas: noReplicas{},
-		Node: worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, func() release.Level { return w.view.Level }, 1),
+		Node: worldNode{w}, Router: w, Cluster: w, Options: o, Settings: settings.New(), Limits: limits.New(o, 1),
 		Monitors: new(tracer.Monitors), Metrics: monitor.NewMetrics(testTable.Table, 0), Traffic: new(stats.Traffic), Latency: new(stats.Latency),
 	}
 	memory := reserve.New(o.MaxMemoryBytes, nil)
@@ -119,6 +126,8 @@ func newWorld(t *testing.T) *world {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	env.Pool = pool
+	env.Subscribers = &pubsub.Counts{Directory: pubsub.NewDirectory(pubsub.NewBroker(o.MaxMemoryBytes, memory.Pool()), noPeers{})}
+	env.Subscribers.Directory.Renew(0, 0)
 	env.Dispatcher = dispatch.New(0)
 
 	_, far := bubble.Connect(t)
@@ -288,31 +297,6 @@ func TestOrdinaryCommandsAllocateNothing(t *testing.T) {
 				w.out.Truncate(0)
 			}))
 		}
-	})
-}
-
-func TestMorePopsShareABatchWhileTheDataIsSmall(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		w := newWorld(t)
-		w.view.Leading = true
-		batched := func(words ...string) (n int) {
-			defer w.executor.batch.reset()
-			for ; ; n++ {
-				w.Take(command.Args(words...), nil)
-				if !w.Try() {
-					return n
-				}
-			}
-		}
-		require.Equal(t, 8, batched("RPOP", "list"))
-		w.member.unsent.coversData.Store(true)
-		require.Equal(t, 128, batched("RPOP", "list"))
-		require.Equal(t, 8, batched("RPOPLPUSH", "list", "list"), "it can return one element again and again")
-
-		w.Take(command.Args("COPY", "large", "copy"), nil)
-		require.True(t, w.Try())
-		require.Equal(t, 8, batched("GETDEL", "copy"), "an earlier write of the batch may have grown the data")
-		require.Equal(t, 128, batched("GETDEL", "copy"))
 	})
 }
 

@@ -3,7 +3,6 @@ package pipeline
 import (
 	"slices"
 
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -107,7 +106,7 @@ func (e *executor) sendElements() {
 func (e *executor) mayBatchPop(req *command.Request) bool {
 	view := e.member.Router.View()
 	switch {
-	case view.Level < release.CountedReplies || e.session.Forwarded || e.session.Relay:
+	case e.session.Forwarded || e.session.Relay:
 		return false
 	case !e.member.Pool.MayReadAhead(): // the batch stays in memory while one of its pops waits
 		return false

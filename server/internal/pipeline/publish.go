@@ -12,7 +12,6 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -73,8 +72,7 @@ func (e *executor) publishDue(reqs []request) {
 // behind the client's forwarded writes does not know their slot, and names the largest one. The others then apply all acknowledged writes.
 func (e *executor) orderMessages() {
 	w, router := e.replies, e.member.Router
-	view := router.View()
-	if w.ordered == w.wrote && !w.ahead || view.Level < release.OrderedMessages && !view.Stateless {
+	if w.ordered == w.wrote && !w.ahead {
 		return
 	}
 	w.ordered = w.wrote

@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/barrier"
@@ -101,9 +100,7 @@ func (m *Member) prepareRefund(r refund) (_ *kv.Prepared, refusal []byte) {
 	p.Command.DB = r.db
 	p.Command.Databases = uint8(m.Node.Shared().Databases)
 	p.Command.User = kv.Member
-	if m.Router.View().Level >= release.StampedRights {
-		p.Command.Purpose = kv.ForRefund
-	}
+	p.Command.Purpose = kv.ForRefund
 	return &p, refusal
 }
 

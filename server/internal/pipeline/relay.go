@@ -3,7 +3,6 @@ package pipeline
 import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resume"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -40,7 +39,7 @@ func (r *resolver) number(req *command.Request, prefix *relay.Prefix) (refusal s
 	}
 	req.Command.Session, req.Command.Seq = id, prefix.Seq
 	req.Command.Owner = kv.OwnedByProxy
-	if !req.Write && !r.resumable && r.member.Router.View().Level >= release.BoundedLoggedReads {
+	if !req.Write && !r.resumable {
 		req.Command.Owner = kv.OwnedByUser // the store would hold its reply for a receipt that never comes
 	}
 	req.Write = true

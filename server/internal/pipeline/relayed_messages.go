@@ -8,7 +8,7 @@ import (
 // A member relays a message to the others as [DISKV.REPLICATE turn] [DISKV.ID label] PUBLISH channel payload, or with SPUBLISH.
 const (
 	replicateWord = "DISKV.REPLICATE" // for the leader, while the replication stream wants plain messages
-	labelWord     = "DISKV.ID"        // from level 0.7
+	labelWord     = "DISKV.ID"
 )
 
 // AppendRelayed appends the command that carries a message to another member. turn is nil unless that adds it to the replication stream.

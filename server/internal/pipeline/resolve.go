@@ -3,7 +3,6 @@ package pipeline
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -92,8 +91,8 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 			cmd.Refusal = r.number(req, prefix)
 		}
 	}
-	refusal := r.session.Sign(&req.Prepared, by)
-	cmd.Refusal = cmp.Or(cmd.Refusal, refusal, r.refuseKill(cmd.Spec))
+	r.session.Sign(&req.Prepared, by)
+	cmd.Refusal = cmp.Or(cmd.Refusal, r.refuseKill(cmd.Spec))
 	req.Command.FewReplicas = req.Command.FewReplicas && by.Purpose != kv.ForRefund
 	req.Fresh = prefix != nil && prefix.Fresh
 	if prefix != nil && prefix.Turn.Publisher != 0 {
@@ -148,12 +147,6 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	case int(req.Command.DB) >= r.member.Cluster.Databases():
 		return "ERR DB index is out of range"
 	}
-	if req.Level > level && len(req.Command.Args) > kv.MaxFirstArgs {
-		return release.TooNew(fmt.Sprintf("a command with more than %d arguments", kv.MaxFirstArgs), req.Level, level)
-	}
-	if req.Level > level && req.Spec.RunsScript() && slices.ContainsFunc(req.Spec.Keys(req.Command.Args), exceedsKey) {
-		return release.TooNew(fmt.Sprintf("an argument of more than %d bytes in KEYS", kv.MaxKey), req.Level, level)
-	}
 	return tooNew(req.Spec.Name, req.Level, level)
 }
 
@@ -170,8 +163,6 @@ func (r *resolver) checkArguments(cmd *command.Command, level release.Level) (re
 	}
 	return scratch.Prepare(&cmd.Request.Prepared, &cmd.Resolved, r.session.State.DB)
 }
-
-func exceedsKey(arg []byte) bool { return len(arg) > kv.MaxKey }
 
 // isNative reports whether a command is one of diskv's own. Pollers call it.
 func isNative(s *kv.Spec) bool { return s != nil && strings.HasPrefix(s.Name, "diskv.") }

@@ -68,7 +68,6 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	most := len(b.reqs) - b.refused
 	if b.kind == writes {
 		most = b.limitCold(r, b.window.limit(most))
-		most = b.limitUnbounded(r, most)
 	}
 	if !b.mixed {
 		return most

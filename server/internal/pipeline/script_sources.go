@@ -9,7 +9,6 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/script"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -25,8 +24,7 @@ var withSource = map[string]string{"evalsha": "eval", "evalsha_ro": "eval_ro"}
 
 // spansGroupsUnseen reports whether the client's commands reach several groups without its knowledge.
 func (c *client) spansGroupsUnseen() bool {
-	view := c.member.Router.View()
-	return view.SharesPrograms() && view.Level >= release.SharedEvalScripts && c.session.Forwards()
+	return c.member.Router.View().SharesPrograms() && c.session.Forwards()
 }
 
 // noteSource keeps the script of an EVAL. Pollers call it, so it must not block.
@@ -120,9 +118,6 @@ func (s *scriptSearch) Find() sources.Finding {
 	found := sources.Finding{Flushed: time.UnixMilli(flushed)}
 	for _, reply := range replies {
 		if len(reply.Elems) != 2 {
-			if verdict.CodeOf(reply.Err()) == "ERR" { // an earlier release does not know the question
-				lacking++
-			}
 			continue
 		}
 		switch shown := reply.Elems[0]; {

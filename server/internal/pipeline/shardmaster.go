@@ -1,10 +1,8 @@
 package pipeline
 
 import (
-	"bytes"
 	"fmt"
 
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -25,9 +23,6 @@ func (m *Member) prepareShards(cmd *command.Command) (refusal string) {
 	p, reply := master.Prepare(cmd.Args)
 	if p.Internal {
 		return "ERR the shardmasters ask the groups themselves how far they are"
-	}
-	if level := m.Router.View().Level; reply == nil && level < release.LeavingAddresses && bytes.EqualFold(cmd.Args[1], []byte("readdress")) {
-		return release.TooNew("a new address of a leaving group", release.LeavingAddresses, level)
 	}
 	cmd.Request = command.Request{
 		Prepared: kv.Prepared{Spec: command.Shards, Command: kv.Command{Args: cmd.Args}, Write: p.Write, Grows: p.Growing},

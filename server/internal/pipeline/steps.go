@@ -70,7 +70,7 @@ func valueOf(captured []byte) resp.Value {
 // AskLeader executes a step of the client's command at the leader, even without --forward.
 // Clients of a cluster send CONFIG SET and ACL SETUSER to every member.
 func (p *Pipeline) AskLeader(purpose kv.Purpose, args [][]byte) resp.Value {
-	if refusal := p.session.SetPurpose(purpose, nil); refusal != "" {
+	if refusal := p.session.SetPurpose(purpose); refusal != "" {
 		return command.ErrorValue(refusal)
 	}
 	if p.member.Router.View().Leading {

@@ -1,8 +1,6 @@
 package pipeline
 
 import (
-	"sync/atomic"
-
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/replica"
@@ -21,8 +19,6 @@ import (
 type unsentReplies struct {
 	limit, overflow func() int64
 	batch           int64 // bytes of the values that the writes of one batch may return
-	// coversData is true while all data is far smaller than that. Any goroutine may read it.
-	coversData atomic.Bool
 
 	congested  bool
 	allow      replica.Allowance // for the replies of the current turn
@@ -34,7 +30,7 @@ type unsentReplies struct {
 }
 
 // batchValues returns the most bytes of the values that one batch of writes returns. A batch counts
-// each value with the limit of feature level 0.1, so that pops share it at every --max-memory.
+// each value with MaxValueBytes, whose default is the least limit, so that pops share it at every --max-memory.
 func batchValues(o *config.Options) int64 {
 	return max(maxHeld, int64(maxHeld/o.MaxValueBytes)*int64(o.ValueLimit(release.Current)))
 }
@@ -47,9 +43,6 @@ func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 		u.congested = is
 		r.Congest(is)
 		pool.SetCongested(is)
-	}
-	if covers := r.Machine().Memory() < u.batch/4; covers != u.coversData.Load() {
-		u.coversData.Store(covers)
 	}
 	u.granted = u.limit()
 	u.writtenOff = pool.WrittenOff()

@@ -2,7 +2,7 @@
 //
 // Any goroutine may use the [Broker]. The [Listener] belongs to the event loop, and passes
 // the publications of logged commands to the broker. The [Directory] has the numbers of the group's
-// subscribers, for the replies to these commands. At feature level 0.2 the [Census] only knows whether there are any.
+// subscribers, for the replies to these commands.
 package pubsub
 
 import (
@@ -31,8 +31,7 @@ type Broker struct {
 	counts    [kinds]atomic.Int64 // of the topics
 	feed      *feed               // logged messages for this member
 	outgoing  *feed               // logged messages for other groups
-	census    *Census             // nil: the subscribers concern no other member
-	directory *Directory          // likewise
+	directory *Directory          // nil: the subscribers concern no other member
 	recovery  *Recovery           // likewise
 	closed    atomic.Bool
 

@@ -4,23 +4,20 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/release"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/node"
 )
 
-// Counts keeps the numbers of the group's subscribers up to date: the census, or from [release.CountedAudience]
-// on the directory. Any goroutine may use these two.
+// Counts keeps the numbers of the group's subscribers up to date. Any goroutine may use its directory.
 type Counts struct {
-	Census    *Census
 	Directory *Directory
 	toldUntil atomic.Int64 // uptime until which a call in another group may have this member's counts
 
 	// Used by the loop.
 	node    *node.Node
 	renewAt time.Duration // uptime of the next renewal
-	others  paxos.Members // the other members in the census
+	others  paxos.Members // the other members in the directory
 	cut     paxos.Members // those without a connection at the last renewal
 	lookAt  time.Duration // uptime of the next look at their connections
 }
@@ -31,20 +28,22 @@ const lookInterval = 2 * time.Millisecond
 // NewCounts returns the counts of a member, and listens to the notes between members. The broker must not be in use yet.
 func NewCounts(n *node.Node, b *Broker) *Counts {
 	others := n.Members().All().Without(paxos.ReplicaID(n.Options().Index))
-	c := &Counts{Census: NewCensus(b, n, others), Directory: NewDirectory(b, n), node: n, others: others}
-	n.OnNote(func(from uint8, note []byte) { // each drops the notes of the other
-		c.Census.Receive(from, note)
-		c.Directory.Receive(from, note)
-	})
+	c := &Counts{Directory: NewDirectory(b, n), node: n, others: others}
+	if !n.Options().Shardmaster() {
+		c.Directory.Renew(others, 0)
+	}
+	n.OnNote(c.Directory.Receive)
 	return c
 }
 
-// Renew renews the census or the directory when that is due. The event loop calls it, so that the notes of
+// Renew renews the directory when that is due. The event loop calls it, so that the notes of
 // an idle member leave with its heartbeats.
 func (c *Counts) Renew(r *replica.Replica, now time.Duration) {
+	if c.node.Options().Shardmaster() {
+		return
+	}
 	if others := r.Members().All().Without(paxos.ReplicaID(c.node.Options().Index)); others != c.others {
 		c.others, c.renewAt = others, now
-		c.Census.SetOthers(others)
 	}
 	if c.cut != 0 && now >= c.lookAt {
 		c.lookAt = now + lookInterval
@@ -52,26 +51,13 @@ func (c *Counts) Renew(r *replica.Replica, now time.Duration) {
 			c.renewAt = now
 		}
 	}
-	switch due := now >= c.renewAt; {
-	case r.Level() < release.StampedAudience || c.node.Options().Shardmaster():
-		return
-	case r.Level() >= release.CountedAudience && (due || !c.Directory.Active()):
+	if now >= c.renewAt {
 		connected := c.connected()
 		c.cut = c.others &^ connected
 		c.Directory.Renew(c.others, connected)
-	case due:
-		c.Census.Renew()
-	default:
-		c.wakeForRenewal()
-		return
+		c.renewAt = now + RenewalInterval
 	}
-	c.renewAt = now + RenewalInterval
-	c.wakeForRenewal()
-}
-
-// wakeForRenewal keeps slow heartbeats from looking like a silence.
-func (c *Counts) wakeForRenewal() {
-	if c.others != 0 {
+	if c.others != 0 { // or slow heartbeats would look like a silence
 		c.node.TickBy(c.renewAt + renewalSlack)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"diskv/paxos"
 )
 
-// Directory has the numbers of subscribers of all topics in the group, from feature level 0.3 on. Any
+// Directory has the numbers of subscribers of all topics in the group. Any
 // goroutine may use it.
 //
 // A script gets these numbers with its stamp, and cannot wait for a question to the other members. So each
@@ -40,6 +40,13 @@ type Directory struct {
 	heard    chan struct{} // closed at the next update; nil: nobody waits
 }
 
+// Link connects a directory to the other members.
+type Link interface {
+	// SendNote never blocks. Notes keep their order, and may be lost.
+	SendNote(to uint8, note []byte)
+	Uptime() time.Duration
+}
+
 // peer is another member of a directory.
 type peer struct {
 	index uint8
@@ -64,6 +71,8 @@ type peer struct {
 }
 
 const (
+	// RenewalInterval is the time between two calls of [Directory.Renew].
+	RenewalInterval = 250 * time.Millisecond
 	// patience is the longest wait for a peer, and the silence after which one without a connection is gone.
 	patience = 2 * RenewalInterval
 	// waitStep is the time between two looks at the peers during a wait.
@@ -78,7 +87,7 @@ const (
 )
 
 // NewDirectory returns the directory of a member, which follows the subscriptions in its broker. The broker
-// must not be in use yet.
+// must not be in use yet. The first renewal must precede any stamp.
 func NewDirectory(b *Broker, link Link) *Directory {
 	b.directory = &Directory{link: link, own: map[audience.Topic]int64{}, channels: map[audience.Topic]int64{}, patterns: map[string]int64{}}
 	b.directory.joined = b.keeper.noteJoined
@@ -86,11 +95,7 @@ func NewDirectory(b *Broker, link Link) *Directory {
 	return b.directory
 }
 
-// Active reports whether the directory has had a renewal. It never blocks.
-func (d *Directory) Active() bool { return d != nil && atomicptr.Load(&d.summary) != nil }
-
-// Renew names the other members and those with a connection, and sends each a sign of life. The group needs
-// feature level 0.3.
+// Renew names the other members and those with a connection, and sends each a sign of life.
 func (d *Directory) Renew(others, connected paxos.Members) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -303,9 +308,6 @@ func (d *Directory) setOwn(t audience.Topic, count int64) {
 	d.set(d.own, t, count)
 	if rises {
 		d.changes++
-	}
-	if !d.Active() {
-		return
 	}
 	d.summarize()
 	for _, p := range d.peers {

@@ -81,7 +81,7 @@ func (d *Directory) allTopicsWithin(most int) audience.Stamp {
 	return d.allTopics()
 }
 
-// Stamp stamps a command of an active directory. refusable allows the store to undo the command for a missing
+// Stamp stamps a command. refusable allows the store to undo the command for a missing
 // count; otherwise it guesses 1. Stamp waits for nobody, and its work is bounded.
 func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 	if s := d.summaryFor(refusable); s.few {
@@ -113,7 +113,7 @@ func (d *Directory) stampLikely(c *kv.Command, s *summary, refusable bool) {
 	}
 }
 
-// Version returns a number that changes with the counts of an active directory. It is never 0.
+// Version returns a number that changes with the counts. It is never 0.
 func (d *Directory) Version() uint32 { return atomicptr.Load(&d.summary).version }
 
 // Restamp gives a command the present counts, after [Directory.Stamp] with refusable. The stamp keeps its kind, because the writes

@@ -19,7 +19,7 @@ import (
 	"diskv/paxos"
 )
 
-// newListed starts a member of a group of two at feature level 0.3.
+// newListed starts a member of a group of two.
 func newListed(index uint8) *member {
 	m := newMember(index)
 	NewDirectory(m.broker, m)

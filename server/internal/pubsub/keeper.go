@@ -19,8 +19,7 @@ import (
 //
 // A member with subscribers asks the others each second to keep their messages, so a group without any keeps none.
 type keeper struct {
-	atLevel     atomic.Bool   // the group has the feature level at which messages have IDs
-	recovers    atomic.Bool   // it has that of [Recovery]
+	recovers    atomic.Bool   // the group has the feature level of [Recovery]
 	sharded     atomic.Bool   // no sharded group resumes subscribers
 	keepsShards atomic.Bool   // its shard messages reach no other group
 	keeps       atomic.Bool   // it keeps messages now
@@ -54,7 +53,7 @@ func newKeeper(memory *mempool.Pool) *keeper {
 }
 
 // enabled reports whether the group can resume subscribers. It needs no lock.
-func (k *keeper) enabled() bool { return k.atLevel.Load() && !k.sharded.Load() }
+func (k *keeper) enabled() bool { return !k.sharded.Load() }
 
 // noteJoined has a member that may be new greeted before the next tick. It never blocks, and needs no lock.
 func (k *keeper) noteJoined() {
@@ -78,9 +77,8 @@ func (k *keeper) want() {
 	}
 }
 
-// keep is want for another member. That proves the level of the group to a member that has yet to apply it, as after a lost disk.
+// keep is want for another member.
 func (k *keeper) keep() {
-	k.atLevel.Store(true)
 	k.ring.Want()
 	if !k.keeps.Load() {
 		k.keeps.Store(true)

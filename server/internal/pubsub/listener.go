@@ -72,7 +72,7 @@ func (l *Listener) Follow(r *replica.Replica) {
 	}
 }
 
-// followGroup tells the keeper what the group is, and what it can do. After a lost disk, the others may have told it a higher level.
+// followGroup tells the keeper what the group is, and what it can do.
 func (l *Listener) followGroup(r *replica.Replica) {
 	k := l.broker.keeper
 	if sharded := node.StoreOf(r).Sharded(); sharded != k.sharded.Load() {
@@ -84,9 +84,8 @@ func (l *Listener) followGroup(r *replica.Replica) {
 	if incarnation := uint64(r.Identity().Cluster); incarnation != k.incarnation.Load() {
 		k.incarnation.Store(incarnation)
 	}
-	if !k.recovers.Load() && r.Level() >= release.ResumedSubscribers {
-		k.atLevel.Store(true)
-		k.recovers.Store(r.Level() >= release.RecoveredMessages)
+	if !k.recovers.Load() && r.Level() >= release.RecoveredMessages {
+		k.recovers.Store(true)
 	}
 }
 

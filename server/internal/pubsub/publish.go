@@ -38,17 +38,14 @@ func (b *Broker) BeginPublishing(first resume.Turn) Publisher {
 	return Publisher{b}
 }
 
-// Publish is [Broker.Publish]. It also returns the label for the other members, which is zero while they might not understand it.
+// Publish is [Broker.Publish]. It also returns the label for the other members.
 func (own Publisher) Publish(p kv.Publication, turn resume.Turn) (Outcome, resume.Label) {
 	k := own.b.keeper
-	var label resume.Label
-	if k.atLevel.Load() {
-		source := k.ring.Own().Source
-		if p.Scope == kv.ToShard && k.keepsShards.Load() {
-			source = source.WithinGroup()
-		}
-		label = resume.Label{ID: k.ring.Next(source), Turn: turn}
+	source := k.ring.Own().Source
+	if p.Scope == kv.ToShard && k.keepsShards.Load() {
+		source = source.WithinGroup()
 	}
+	label := resume.Label{ID: k.ring.Next(source), Turn: turn}
 	return own.b.deliver(&posted{Publication: p, label: label, at: push.Now()}), label
 }
 

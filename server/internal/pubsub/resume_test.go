@@ -56,22 +56,6 @@ func TestAReplayedMessageHasItsAge(t *testing.T) {
 	})
 }
 
-func TestAMemberNamesItsMessagesForAnotherOneBeforeItKnowsTheLevel(t *testing.T) {
-	for _, sharded := range []bool{false, true} {
-		b := NewBroker(1<<30, mempool.New(1<<30, 1<<30))
-		b.keeper.sharded.Store(sharded)
-		isNamed := func() bool {
-			publisher := b.BeginPublishing(resume.Turn{})
-			defer publisher.End()
-			_, label := publisher.Publish(kv.Publication{Scope: kv.ToCluster, Channel: []byte("c")}, resume.Turn{})
-			return label.ID.Source != resume.Unnamed
-		}
-		require.False(t, isNamed(), "an older member would refuse the name")
-		b.Keep()
-		require.True(t, isNamed())
-	}
-}
-
 func TestALostMessageOfTheLogClosesEverySubscriber(t *testing.T) {
 	b := NewBroker(feedShare, mempool.New(1<<30, 1<<30))
 	var heard transcript

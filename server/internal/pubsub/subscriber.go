@@ -96,9 +96,6 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 		}
 		size += subscriptionSize(len(name))
 	}
-	if b.census != nil && !b.directory.Active() {
-		defer b.census.awaitKnown() // without the lock
-	}
 	b.lock()
 	defer b.mu.Unlock()
 	if limit := b.memory.Limit(mempool.Subscriptions); b.memory.Used(mempool.Subscriptions)+size > limit {
@@ -199,7 +196,7 @@ func (b *Broker) add(s *Subscriber, kind Kind, name string) {
 	}
 	if b.topics[kind][name] == nil {
 		b.topics[kind][name] = &topic{name: []byte(name), subscribers: make(map[*Subscriber]struct{})}
-		b.countTopics(kind, 1)
+		b.counts[kind].Add(1)
 		if kind == Patterns {
 			b.patterns.add(name)
 		}
@@ -224,7 +221,7 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 	b.countSubscribers(kind, t)
 	if len(t.subscribers) == 0 {
 		delete(b.topics[kind], name)
-		b.countTopics(kind, -1)
+		b.counts[kind].Add(-1)
 		if kind == Patterns {
 			b.patterns.remove(name)
 		}
@@ -245,20 +242,4 @@ func (b *Broker) countSubscribers(kind Kind, t *topic) {
 	if b.directory != nil {
 		b.directory.setOwn(audience.TopicOf(audience.Kind(kind), t.name), int64(len(t.subscribers)))
 	}
-}
-
-// countTopics changes the number of topics of one kind. The caller holds the lock.
-func (b *Broker) countTopics(kind Kind, change int64) {
-	count := b.counts[kind].Add(change)
-	if b.census == nil || count > 1 {
-		return
-	}
-	var own kv.Audience
-	if b.Count(Channels)+b.Count(Patterns) > 0 {
-		own |= kv.ChannelAudience
-	}
-	if b.Count(ShardChannels) > 0 {
-		own |= kv.ShardAudience
-	}
-	b.census.setOwn(own)
 }

@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/kv"
@@ -108,16 +106,12 @@ func (h *Hub) Attach(c Conn, w Replconf, req Request) (l *Link, refusal string) 
 // catchUp makes sure that the replica misses no acknowledged write. It turns the feed on if the
 // replica wants it.
 func (h *Hub) catchUp(c Conn, w *Replconf) (refusal string) {
-	switch level := h.router.View().Level; {
+	switch {
 	case w.copyOnly && !c.CatchUp(h.node.Options().Replica.RequestTimeout):
 		return later(errors.New("this member cannot confirm that it has all writes, as the leader can"))
 	case w.copyOnly:
 	case h.router.View().Stateless:
 		return later(errors.New("this member copies the state of its group"))
-	case level < release.ReplicaFeed && w.port != 0:
-		return later(errors.New(strings.TrimPrefix(release.TooNew("PSYNC", release.ReplicaFeed, level), "ERR ")))
-	case level < release.ReplicaFeed:
-		return release.TooNew("PSYNC", release.ReplicaFeed, level)
 	default:
 		if err := h.renewAndApply(); err != nil {
 			return later(err)
@@ -131,8 +125,7 @@ func (l *Link) join(s *kv.Store) (image *kv.Image, err error) {
 	if s.Source().Copies.Awaited {
 		return nil, upstream.ErrAwaited
 	}
-	l.level = s.Level()
-	l.replconf.settle(s.Dialect(), s.ReplicaModules(), l.level, s.Switchover().Phase != switchover.None)
+	l.replconf.settle(s.Dialect(), s.ReplicaModules(), s.Switchover().Phase != switchover.None)
 	continues := false
 	if !l.replconf.copyOnly {
 		move := s.Switchover()
@@ -175,11 +168,7 @@ func (l *Link) obstacleAfter(b *backlog.Backlog, offset int64) error {
 		return nil
 	}
 	if use.Feature == rdb.RedisEdits && l.replconf.copy.Dialect.IsValkey() {
-		remedy := "name its release with CONFIG SET rdb-dialect"
-		if l.level < release.ModuleStreams {
-			remedy = "run diskvctl upgrade finish, and " + remedy
-		}
-		return fmt.Errorf("%s has another meaning in Valkey, so each such edit costs the replica a full copy: %s", use.By, remedy)
+		return fmt.Errorf("%s has another meaning in Valkey, so each such edit costs the replica a full copy: name its release with CONFIG SET rdb-dialect", use.By)
 	}
 	if use.Feature&rdb.OfModules != 0 {
 		return rdb.ModuleError{By: use.By, Feature: use.Feature}
@@ -204,8 +193,6 @@ func (l *Link) prepareCopy(image *kv.Image) (refusal string) {
 	case err != nil:
 		refusal = err.Error() + ": " + dialectAdvice
 	case !l.guessesRelease() || l.replconf.triesBoth:
-	case l.level < release.ShortBackSizes:
-		refusal = noGuess
 	case guessFailed:
 		refusal = wrongGuess
 	}

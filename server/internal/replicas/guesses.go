@@ -19,12 +19,8 @@ type guesses struct {
 // maxAttempts is the number of broken transfers that count as a refusal. A replica without a disk hangs up after the header.
 const maxAttempts = 3
 
-const (
-	disputedStream = "a stream has an element whose encoding has changed in Redis 8.8, and "
-	nameRelease    = "name the replica's release with CONFIG SET rdb-dialect (redis-7.4 for Redis 8.0 to 8.4), or repeat diskvctl migrate switch"
-	wrongGuess     = disputedStream + "the replica has not loaded a copy for that release: " + nameRelease
-	noGuess        = disputedStream + "feature level 0.3 cannot tell that from 8.6: run diskvctl upgrade finish; then " + nameRelease
-)
+const wrongGuess = "a stream has an element whose encoding has changed in Redis 8.8, and the replica has not loaded a copy for that release: " +
+	"name the replica's release with CONFIG SET rdb-dialect (redis-7.4 for Redis 8.0 to 8.4), or repeat diskvctl migrate switch"
 
 func (g *guesses) count(address string) int {
 	g.mu.Lock()

@@ -9,7 +9,6 @@ import (
 
 	"diskv/internal/atomicptr"
 	"diskv/internal/redis/backlog"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/internal/reserve"
 	"diskv/server/internal/settings"
@@ -45,7 +44,6 @@ type Link struct {
 	conn     Conn
 	replconf Replconf
 	request  Request
-	level    release.Level    // of the group, at the request
 	start    backlog.Position // after the copy, or where the replica continues
 
 	// Used by the sender only.

@@ -9,7 +9,6 @@ import (
 
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -104,7 +103,7 @@ func (r *Replconf) setFilter(parts string) (refusal string) {
 
 // settle completes the options of the copy by the settings rdb-dialect and replica-modules. A server that names no
 // dialect gets the features of Redis 7.0, unless the setting says otherwise. Nor does the handshake tell the releases of Redis 8 apart.
-func (r *Replconf) settle(setting rdb.Dialect, modules rdb.Features, level release.Level, moving bool) {
+func (r *Replconf) settle(setting rdb.Dialect, modules rdb.Features, moving bool) {
 	o := &r.copy
 	isRedis8, producers := o.Dialect == rdb.Redis74, setting == rdb.Redis86 || setting == rdb.Redis88
 	if o.Dialect == rdb.AnyDialect || isRedis8 && producers {
@@ -120,10 +119,9 @@ func (r *Replconf) settle(setting rdb.Dialect, modules rdb.Features, level relea
 	if !o.ForDiskv {
 		o.Absent = o.Dialect.Absent(modules)
 	}
-	// At level 0.3, redis-8.6 also stands for 8.8, and a move may have begun there.
-	early := level < release.ShortBackSizes
-	unnamed := isRedis8 && setting != rdb.Redis74 && !producers || o.Dialect == rdb.Redis86 && early
-	r.triesBoth = r.port != 0 && (o.Oldest || o.Dialect == rdb.Redis86 && moving && !early)
+	unnamed := isRedis8 && setting != rdb.Redis74 && !producers
+	// A move may have begun at level 0.3, where redis-8.6 also stood for 8.8.
+	r.triesBoth = r.port != 0 && (o.Oldest || o.Dialect == rdb.Redis86 && moving)
 	if o.Dialect.HasShortBackSizes() || unnamed || r.triesBoth {
 		o.Absent |= rdb.LongBackSizes
 	}

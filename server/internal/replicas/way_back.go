@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/internal/atomicptr"
-	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/sockets"
@@ -36,7 +35,6 @@ type sighting struct {
 	followed uint64        // the count of the backlog
 	bySource uint64        // its count for the address of the source; 0: that has never appeared
 	at       time.Duration // uptime
-	reported bool          // all members run a release that reports
 }
 
 // observe notes a new report. It runs on the loop.
@@ -48,7 +46,7 @@ func (w *wayBack) observe(s *kv.Store, now time.Duration) {
 		}
 		return
 	}
-	seen := sighting{source: move.Source, at: now, reported: s.Level() >= release.GuardedWayBack}
+	seen := sighting{source: move.Source, at: now}
 	if feed := s.Feed(); feed != nil {
 		seen.followed = feed.Followed
 		seen.bySource = feed.FollowedBySource
@@ -60,10 +58,7 @@ func (w *wayBack) observe(s *kv.Store, now time.Duration) {
 
 // renews reports whether the counts have a later report of the old primary. Those of a new feed begin at 0.
 func (s *sighting) renews(last *sighting) bool {
-	switch {
-	case s.reported != last.reported:
-		return true
-	case s.bySource != 0 || last.bySource != 0:
+	if s.bySource != 0 || last.bySource != 0 {
 		return s.bySource != 0 && s.bySource != last.bySource
 	}
 	return s.followed != 0 && s.followed != last.followed
@@ -125,7 +120,7 @@ func (h *Hub) WayBackClosed() string {
 		return upstream.Line(fmt.Sprintf("%s no longer follows: %s; it goes on by itself after that, or once that data is deleted", r.Replica, r.Reason))
 	}
 	follows := slices.ContainsFunc(h.all(), func(l *Link) bool { return l.feedsServer() && counts(l.address()) })
-	if !last.reported || follows || h.node.Uptime() < last.at+lostAfter {
+	if follows || h.node.Uptime() < last.at+lostAfter {
 		return ""
 	}
 	return fmt.Sprintf("the old primary %s has no link to the group, or has not loaded its full copy: see diskvctl migrate status, or end the move with diskvctl migrate finish", last.source)

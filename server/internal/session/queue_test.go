@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/mempool"
 )
@@ -36,7 +35,7 @@ func (s *spool) Close() error {
 func openLarge(t *testing.T) (*Session, *world) {
 	t.Helper()
 	s, w := open(t)
-	s.realm.Limits = limits.New(s.realm.Options, func() release.Level { return release.Current }, 1)
+	s.realm.Limits = limits.New(s.realm.Options, 1)
 	s.BeginTransaction()
 	return s, w
 }

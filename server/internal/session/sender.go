@@ -5,7 +5,6 @@ import (
 	"strconv"
 
 	"diskv/internal/redis/acl"
-	"diskv/internal/release"
 	"diskv/internal/state/clienttag"
 	"diskv/kv"
 	"diskv/server/route"
@@ -76,41 +75,24 @@ func (s *Session) CutSender(args [][]byte) (by Sender, rest [][]byte) {
 	return by, args
 }
 
-// Sign puts the sender, the client and the owner of the session into a command, as far as the feature
-// level allows. Pollers call it, so it must not block.
-func (s *Session) Sign(p *kv.Prepared, by Sender) (refusal string) {
+// Sign puts the sender, the client and the owner of the session into a command.
+// Pollers call it, so it must not block.
+func (s *Session) Sign(p *kv.Prepared, by Sender) {
 	cmd := &p.Command
 	cmd.User = by.user
-	cmd.UserBorn = 0
-	cmd.Purpose = 0
+	cmd.UserBorn = by.born
+	cmd.Purpose = by.Purpose
 	cmd.Client = nil
-	ofProxy := cmd.Owner == kv.OwnedByProxy
-	if ofProxy {
-		cmd.Owner = kv.Unowned // until the level allows more
-	}
 	if p.Write && s.realm.Router.View().LogsClients {
 		cmd.Client = s.clientOf(p)
 	}
-	if by.born == 0 && by.Purpose == 0 && !cmd.Session.IsValid() {
-		return ""
-	}
-	if s.realm.Router.View().Level < release.StampedRights {
-		if by.Purpose != 0 {
-			return "TRYAGAIN the command needs feature level 0.2, which this group does not have yet: run diskvctl upgrade finish"
-		}
-		return ""
-	}
-	cmd.UserBorn, cmd.Purpose = by.born, by.Purpose
 	switch {
 	case !cmd.Session.IsValid():
 	case p.FromMember && s.Forwarded:
 		cmd.Owner = kv.OwnedByMembers
-	case ofProxy && (s.Relay || s.Forwarded) && s.realm.Router.View().Level >= release.Revocations:
-		cmd.Owner = kv.OwnedByProxy
-	default:
+	case cmd.Owner != kv.OwnedByProxy || !s.Relay && !s.Forwarded:
 		cmd.Owner = kv.OwnedByUser
 	}
-	return ""
 }
 
 // clientOf counts a write of the connection, and returns its client for the log.
@@ -119,7 +101,7 @@ func (s *Session) clientOf(write *kv.Prepared) clienttag.Tag {
 		return s.client
 	}
 	s.writesData = !write.OnlyDeletes()
-	if s.writesData || s.realm.Router.View().Level < release.MarkedDeleters {
+	if s.writesData {
 		return s.client
 	}
 	if s.deleter == nil {
@@ -129,25 +111,10 @@ func (s *Session) clientOf(write *kv.Prepared) clienttag.Tag {
 }
 
 // SetPurpose gives the following steps of a handler the purpose of its command, so that the state
-// checks the user's permission. The state lacks that check at feature level 0.1. The member
-// then repeats its own, with users that a leader has just confirmed. key is the next key of
-// MIGRATE.
-func (s *Session) SetPurpose(p kv.Purpose, key []byte) (refusal string) {
-	if s.realm.Router.View().Level >= release.StampedRights {
-		s.purpose = p
-		return s.AwaitLogin()
-	}
-	if s.IsMember() {
-		return ""
-	}
-	if !s.realm.Users.AwaitConfirmation(s.realm.Node.Uptime()) {
-		return errUnconfirmed
-	}
-	s.UpdateRights()
-	if d := p.Check(s.login.user, key, kv.NewMatcher(CheckWork)); d.Reason != acl.Allowed {
-		return d.Reply()
-	}
-	return ""
+// checks the user's permission.
+func (s *Session) SetPurpose(p kv.Purpose) (refusal string) {
+	s.purpose = p
+	return s.AwaitLogin()
 }
 
 // EndPurpose undoes SetPurpose at the end of a handler.

@@ -74,7 +74,7 @@ func open(t *testing.T) (*Session, *world) {
 	w.setUser(t, "ada", "on >sesame ~a* +get")
 	realm := NewRealm(Env{
 		Options: o, Settings: values, Users: w, Node: w, Router: w, Denials: auth.NewLog(&values.Denials, &new(stats.Traffic).Denied),
-		Limits: limits.New(o, func() release.Level { return release.Current }, 32<<20), // two queued commands
+		Limits: limits.New(o, 32<<20), // two queued commands
 		Memory: mempool.New(128<<20, 0),
 	})
 	return realm.Open(w, Port{Table: testTable}, false), w

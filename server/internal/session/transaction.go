@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -121,7 +120,7 @@ func (s *Session) Queues(cmd *command.Command) bool {
 
 // Enqueue adds a command to the open transaction, unless that is full. db is selected after the command.
 func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
-	tx, most := &s.Tx, s.realm.Limits.Now()
+	tx, most := &s.Tx, s.realm.Limits
 	if tx.Queue.Len() >= most.Queued {
 		return s.realm.Limits.QueueFull()
 	}
@@ -155,7 +154,7 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 
 // LoadQueue brings all commands of the transaction into memory. The connection has paid for them.
 func (s *Session) LoadQueue() error {
-	return s.Tx.Queue.load(func() resp.Limits { return s.realm.Limits.Now().Reader() })
+	return s.Tx.Queue.load(s.realm.Limits.Reader)
 }
 
 // Abort makes an open transaction fail because of a refused command. It returns the error
@@ -196,7 +195,7 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 			keys = append(keys, key)
 		}
 	}
-	if most := s.realm.Limits.Now().Watched; len(tx.Watched)+len(keys) > most {
+	if most := s.realm.Limits.Watched; len(tx.Watched)+len(keys) > most {
 		return nil, fmt.Sprintf("ERR a transaction can watch %d keys at most", most)
 	}
 	return keys, ""
@@ -206,7 +205,7 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	tx := &s.Tx
 	size := sizeOf(keys) + (2*len(keys)+1)*bytesPerArgument // with the tokens
-	if tx.bytes+size > s.realm.Limits.Now().Room() {
+	if tx.bytes+size > s.realm.Limits.Room() {
 		return s.realm.Limits.NoRoom()
 	}
 	memory := tx.watchBytes + size + sizeOf(keys) + len(keys)*bytesPerArgument // with known

@@ -29,9 +29,7 @@ type Values struct {
 	Output [classes]atomicptr.To[OutputLimit]
 }
 
-// MaxMemory names the setting that lowers the limit of the state. It is part of the state from
-// feature level 0.2 on. Before that, the leader and the member that got the command keep it
-// in their event loops.
+// MaxMemory names the setting that lowers the limit of the state. It is part of the state, except at a shardmaster.
 const MaxMemory = "maxmemory"
 
 // New returns the defaults of the settings that have no flag.
