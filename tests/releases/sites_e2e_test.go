@@ -80,7 +80,6 @@ type opened struct {
 	*process.Cluster
 	t        *testing.T
 	programs process.Programs
-	release  string
 	dir      string // has the recording
 	upgraded bool
 	written  int64 // increments of the counter since then
@@ -97,15 +96,22 @@ func eachSite(t *testing.T, share int, test func(*opened)) {
 			}
 			name, s := r.name, site.All[slices.IndexFunc(site.All, func(s site.Site) bool { return s.Name == siteName })]
 			t.Run(name+"/"+s.Name, func(t *testing.T) {
-				recording, err := filepath.Abs(filepath.Join("testdata", name, "sites", s.Name))
-				require.NoError(t, err)
-				t.Chdir(t.TempDir())
-				out, err := exec.Command("tar", "--no-same-owner", "-xzf", filepath.Join(recording, "files.tar.gz")).CombinedOutput()
-				require.NoError(t, err, "%s", out)
-				test(&opened{Site: s, t: t, programs: p, release: name, dir: recording})
+				recording := unpack(t, name, "sites", s.Name)
+				test(&opened{Site: s, t: t, programs: p, dir: recording})
 			})
 		}
 	}
+}
+
+// unpack makes a copy of a recorded site the working directory. It returns the directory of the recording.
+func unpack(t *testing.T, path ...string) string {
+	t.Helper()
+	recording, err := filepath.Abs(filepath.Join("testdata", filepath.Join(path...)))
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	out, err := exec.Command("tar", "--no-same-owner", "-xzf", filepath.Join(recording, "files.tar.gz")).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return recording
 }
 
 func TestToolsRebuildTheRecordedStates(t *testing.T) {
@@ -187,7 +193,7 @@ func (o *opened) start() {
 	if o.History == site.Converted {
 		require.NoError(t, o.Extend(process.Patiently(t), 1))
 	}
-	o.awaitLevel(o.release)
+	o.awaitLevel(release.Floor.String())
 	if o.History == site.Grown {
 		o.requireVoters()
 	}
@@ -257,25 +263,14 @@ func (o *opened) awaitLevel(level string) {
 func (o *opened) finishUpgrade() {
 	o.t.Helper()
 	if o.hasScopeConflict() {
-		if release.Lacks(o.release, release.KeyspaceScope) {
-			o.rise(release.ClusterForward - 1)
-		}
 		o.run(site.Control(o.Shardmasters) + " option set forward yes")
 	}
-	o.rise(release.Current)
-	o.upgraded = true
-}
-
-// rise raises the level of each group, the shardmasters first.
-func (o *opened) rise(to release.Level) {
-	o.t.Helper()
-	for _, g := range o.All() {
-		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level_next", to.String()))
-		if to == release.Current || g == o.Shardmasters {
-			o.run(site.Control(g) + " upgrade finish")
-		}
-		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", to.String()))
+	for _, g := range o.All() { // the shardmasters first
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level_next", release.Current.String()))
+		o.run(site.Control(g) + " upgrade finish")
+		require.NoError(o.t, g.AwaitField(o.t.Context(), "feature_level", release.Current.String()))
 	}
+	o.upgraded = true
 }
 
 const groupScope, clusterScope = "keyspace-scope|$5|group", "keyspace-scope|$7|cluster"
@@ -335,16 +330,16 @@ func (o *opened) use() {
 	o.t.Helper()
 	o.checkSession()
 	content := read(o.t, o.dir, "content.txt")
+	content = strings.ReplaceAll(content, recordedRoom, upgradedRoom)
+	content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100") // the same number, in its shortest form
 	if o.upgraded {
-		content = strings.ReplaceAll(content, recordedRoom, upgradedRoom)
 		content = strings.ReplaceAll(content, "replicate-publish|$2|no", "replicate-publish|$3|yes")
-		content = strings.ReplaceAll(content, "$23|2.9999999999999999e+100", "$6|3e+100") // the same number, in its shortest form
 	}
 	scripts := golden.ParseScripts(content)
 	if o.upgraded && o.hasScopeConflict() {
 		coverAllGroups(scripts)
 	}
-	if o.upgraded && o.Masters != nil {
+	if o.Masters != nil {
 		o.awaitSharedPrograms(scripts)
 	}
 	for i, script := range scripts {

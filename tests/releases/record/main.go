@@ -1,5 +1,7 @@
 // Record writes the data that tests/releases keeps of a release. Run it once, with the product
 // code of the release; tests/releases/record.sh does that.
+//
+// The interrupted sites need only the programs of a release. With their directory as a second argument, it records only those.
 package main
 
 import (
@@ -13,8 +15,13 @@ import (
 
 func main() {
 	log.SetFlags(log.Lshortfile)
+	if len(os.Args) == 3 {
+		built := process.Programs(must(filepath.Abs(os.Args[2])))
+		recordInterrupted(func(f func(process.Programs)) { withBuilt(built, f) })
+		return
+	}
 	if len(os.Args) != 2 {
-		log.Fatal("usage: go run ./tests/releases/record DIRECTORY")
+		log.Fatal("usage: go run ./tests/releases/record DIRECTORY [PROGRAMS]")
 	}
 	recordPart("log", recordLog)
 	for _, s := range site.All {
@@ -22,6 +29,7 @@ func main() {
 			withPrograms(func(p process.Programs) { recordSite(s, p, dir) })
 		})
 	}
+	recordInterrupted(withPrograms)
 	recordPart("programs", recordPrograms)
 }
 

@@ -21,12 +21,17 @@ var ctx = context.Background()
 
 // withPrograms builds the programs, and calls f in an empty working directory.
 func withPrograms(f func(process.Programs)) {
-	bin, work, root := must(os.MkdirTemp("", "bin")), must(os.MkdirTemp("", "site")), must(os.Getwd())
-	p := must(process.BuildPrograms(bin))
+	bin := must(os.MkdirTemp("", "bin"))
+	withBuilt(must(process.BuildPrograms(bin)), f)
+	check(os.RemoveAll(bin))
+}
+
+// withBuilt calls f in an empty working directory.
+func withBuilt(p process.Programs, f func(process.Programs)) {
+	work, root := must(os.MkdirTemp("", "site")), must(os.Getwd())
 	check(os.Chdir(work))
 	f(p)
 	check(os.Chdir(root))
-	check(os.RemoveAll(bin))
 	check(os.RemoveAll(work))
 }
 
@@ -113,11 +118,16 @@ func recordSite(s site.Site, p process.Programs, to string) {
 		}
 		m.Kill()
 	}
-	tar := "tar --owner=0 --group=0 --numeric-owner --sort=name --exclude='*.log' --exclude='*.sock' -czf \"$0\" *"
+	pack(to)
+	writeLines(filepath.Join(to, "offline.txt"), must(s.Offline(ctx, p)))
+}
+
+// pack stores the files of the working directory in a recording. RESERVE has random bytes, and each start removes it.
+func pack(to string) {
+	tar := "tar --owner=0 --group=0 --numeric-owner --sort=name --exclude='*.log' --exclude='*.sock' --exclude=RESERVE -czf \"$0\" *"
 	if out, err := exec.Command("sh", "-c", tar, filepath.Join(to, "files.tar.gz")).CombinedOutput(); err != nil {
 		log.Panicf("tar: %v: %s", err, out)
 	}
-	writeLines(filepath.Join(to, "offline.txt"), must(s.Offline(ctx, p)))
 }
 
 // awaitArchive waits until a single node has begun its archive, which a joining member must find.

@@ -56,7 +56,15 @@ func (g *Group) create(name string) (err error) {
 	for i, m := range g.Members {
 		m.Public = g.Public[i]
 	}
-	return g.Start()
+	for _, m := range g.punctual() {
+		err = errors.Join(err, m.Start())
+	}
+	return err
+}
+
+// punctual returns the members that start with the group.
+func (g *Group) punctual() []*Member {
+	return slices.DeleteFunc(slices.Clone(g.Members), func(m *Member) bool { return m.Late })
 }
 
 // newMachine returns a member with addresses and a directory, but without a process.
@@ -89,7 +97,12 @@ func (g *Group) form(ctx context.Context) error {
 			return err
 		}
 	}
-	return g.Ready(ctx)
+	for _, m := range g.punctual() {
+		if err := m.Ready(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Start starts the members that are not running. It does not wait until they are ready.

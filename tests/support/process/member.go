@@ -34,6 +34,7 @@ type Member struct {
 	Binary string
 	Wrap   []string // a command that runs diskvd, for instance with a limit
 	Join   []string // --join and --replace with their values; nil for a founder
+	Late   bool     // [Start] leaves it out, and waits only for the others
 
 	group     *Group
 	bootstrap bool
