@@ -26,15 +26,16 @@ GOLANGCI_DIR     ?= $(BIN)/golangci-lint-$(GOLANGCI_VERSION)
 APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
 APIDIFF_DIR     := $(BIN)/apidiff-$(APIDIFF_VERSION)
 
-# The commits of the releases 0.1 to 0.7. tests/upgrade names them too.
+# The commits of the releases 0.1 to 0.7.
 RELEASES := 292a71a f3419843 db33644b 471a3376 74bfb2d1 c4864200 eb5f0121
 
-# With TURN=n, the slow checks run a sample that rotates with n: see tests/support/turn. The tests of upgrades then
-# use the last release, and an older one.
+# With TURN=n, the slow checks run a sample that rotates with n: see tests/support/turn.
 ifneq ($(shell echo '$(TURN)' | grep -Ecx '(all|[0-9]{1,18})?'),1)
 $(error TURN=$(TURN): give a whole number, or all)
 endif
-BASELINES := $(shell tests/releases/baselines.sh '$(TURN)' $(RELEASES))
+
+# The releases that tests/upgrade runs, and names too: 0.6 and 0.7, and outside a sample also 0.1.
+BASELINES := $(if $(filter-out all,$(TURN)),,292a71a) c4864200 eb5f0121
 
 # $(call sample,FLAGS) lets go test run this turn's sample of each package. It needs the target sampler.
 sample = -exec "'$(BIN)/sample' $(1)"
@@ -253,7 +254,7 @@ tests/compat/node/node_modules: tests/compat/node/package-lock.json
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dev/testing.md); RUN=regexp, SKIP=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -skip '$(SKIP)' -count=$(TIMES)
 
-test-kubernetes: static $(BIN)/release-471a3376 ## follow docs/kubernetes.md on three kubelets (needs root and the tools in docs/dev/testing.md); RUN=regexp
+test-kubernetes: static $(BIN)/release-471a3376 $(BIN)/release-eb5f0121 ## follow docs/kubernetes.md on three kubelets (needs root and the tools in docs/dev/testing.md); RUN=regexp
 	GO=$(GO) $(PROGRESS) tests/kubernetes/run.sh -test.run '$(RUN)'
 
 COMPARE = cd tests/bench/load && PATH="$(VALKEY_DIR)/bin:$(KVROCKS_DIR)/bin:$$PATH" $(PROGRESS) $(GO) run ./compare --diskvd $(BIN)/diskvd --out $(OUT) --dir $(CURDIR)

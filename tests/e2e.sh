@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # e2e.sh [FLAG...] runs the tests with real sockets, processes and timers, with flags for go test. PACKAGES
-# narrows the choice, as in PACKAGES=./cmd/..., and BASELINES names the commits of the releases to upgrade from.
+# narrows the choice, as in PACKAGES=./cmd/..., and BASELINES names the commits of the earlier releases to build ahead, and to run.
 # The end of the output lists the tests that were left out, for example for lack of git history, root or FUSE.
 # With CI=true, the lack of these three is a failure.
 set -euo pipefail
@@ -16,7 +16,7 @@ describe() {
 }
 packages=$(describe -tags e2e | awk '
   FILENAME != "-" { untagged[$0]; next }
-  !($0 in untagged) || / diskv\/tests\/bubble / { print $1 }' <(describe) -)
+  !($0 in untagged) || / diskv\/tests\/support\/bubble / { print $1 }' <(describe) -)
 if [ -z "$packages" ]; then
   echo "no package in $patterns has tests for the tag e2e" >&2
   exit 2
@@ -28,9 +28,9 @@ fi
   "$go" list -tags e2e -export -test $packages ./cmd/diskvctl ./cmd/diskvlog >/dev/null
   "$go" run ./cmd/diskvd version >/dev/null
   grep -qx diskv/tests/upgrade <<<"$packages" || exit 0
-  for commit in ${BASELINES:-$(sed -n 's/^RELEASES *:= *//p' Makefile)}; do
+  for commit in ${BASELINES:-}; do
     if git cat-file -e "$commit^{commit}" 2>/dev/null; then # tests/upgrade reports the others
-      make --no-print-directory --silent baseline RELEASES="$commit"
+      make --no-print-directory --silent baseline BASELINES="$commit"
     fi
   done
 )

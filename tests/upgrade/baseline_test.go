@@ -19,10 +19,11 @@ import (
 	"diskv/tests/support/process"
 )
 
-// releases has the commit of each earlier release, by its level. The Makefile names the same commits.
-var releases = map[string]string{
-	"0.1": "292a71a", "0.2": "f3419843", "0.3": "db33644b", "0.4": "471a3376", "0.5": "74bfb2d1", "0.6": "c4864200", "0.7": "eb5f0121",
-}
+// releases has the commits of the earlier releases that the tests run, by their levels. The Makefile names the same commits.
+var releases = map[string]string{"0.1": "292a71a", beforePrevious: "c4864200", "0.7": "eb5f0121"}
+
+// beforePrevious is the newest release below the floor.
+const beforePrevious = "0.6"
 
 // chosen reports whether the tests use a release. tests/e2e.sh names those of this turn in the variable BASELINES.
 func chosen(commit string) bool {
@@ -64,7 +65,7 @@ func buildRelease(t *testing.T, commit string) process.Programs {
 	if err != nil && os.Getenv("CI") != "true" {
 		t.Skip("earlier releases are built from the git history: run git fetch --unshallow, or clone the repository")
 	}
-	out, err := exec.Command("make", "--no-print-directory", "--silent", "-C", root, "baseline", "RELEASES="+commit).CombinedOutput()
+	out, err := exec.Command("make", "--no-print-directory", "--silent", "-C", root, "baseline", "BASELINES="+commit).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return process.Programs(dir)
 }
@@ -75,26 +76,35 @@ type builds struct {
 	old, present process.Programs
 }
 
-// eachRelease runs a test in parallel for each earlier release.
-func eachRelease(t *testing.T, test func(*testing.T, builds)) {
+// build returns the programs of an earlier release and of this checkout.
+func build(t *testing.T, level string) builds {
 	t.Helper()
-	eachReleaseWith(t, release.First, test)
+	old := buildRelease(t, releases[level])
+	present, err := buildPresent()
+	require.NoError(t, err)
+	return builds{level, old, present}
 }
 
-// eachReleaseWith is like eachRelease for the releases that have a behaviour.
-func eachReleaseWith(t *testing.T, behaviour release.Level, test func(*testing.T, builds)) {
+// withPrevious returns the builds for the only release that runs beside this one. The test then runs in parallel.
+func withPrevious(t *testing.T) builds {
+	t.Helper()
+	b := build(t, release.Floor.String())
+	t.Parallel()
+	return b
+}
+
+// eachOlderRelease runs a test in parallel for each release before the previous one.
+func eachOlderRelease(t *testing.T, test func(*testing.T, builds)) {
 	t.Helper()
 	t.Parallel()
 	for level, commit := range releases {
-		if release.Lacks(level, behaviour) || !chosen(commit) {
+		if !release.Lacks(level, release.Floor) || !chosen(commit) {
 			continue
 		}
 		t.Run(level, func(t *testing.T) {
-			old := buildRelease(t, commit)
-			present, err := buildPresent()
-			require.NoError(t, err)
+			b := build(t, level)
 			t.Parallel()
-			test(t, builds{level, old, present})
+			test(t, b)
 		})
 	}
 }

@@ -17,10 +17,8 @@ import (
 
 // Each group of a cluster is upgraded and rolled back in turn. After each step, shards move
 // between the two groups in both directions, with their collections and sessions.
-func TestShardsMoveBetweenReleases(t *testing.T) { eachRelease(t, moveShards) }
-
-func moveShards(t *testing.T, b builds) {
-	t.Helper()
+func TestShardsMoveBetweenReleases(t *testing.T) {
+	b := withPrevious(t)
 	old, present := b.old, b.present
 	c := process.StartCluster(t, process.Options{Binary: old.Server(), Size: 1, Shardmasters: 1, Groups: 2, StoreArgs: []string{"--forward"}})
 	ctx := t.Context()
@@ -45,12 +43,10 @@ func moveShards(t *testing.T, b builds) {
 			n := strconv.Itoa(200 * step)
 			for _, tag := range []string{"{a}", "{b}"} {
 				require.Equal(t, "["+n+" "+n+" "+n+"]", send(t, first, "EVAL", grow, "4", tag+"list", tag+"hash", tag+"zset", tag+"stream"))
-				if !release.Lacks(b.level, release.Documents) {
-					send(t, first, "JSON.SET", tag+"json", "$", "0", "NX")
-					require.Equal(t, n, send(t, first, "JSON.NUMINCRBY", tag+"json", ".", "200"))
-					send(t, first, "BF.ADD", tag+"filter", n)
-					require.Equal(t, strconv.Itoa(step), send(t, first, "BF.CARD", tag+"filter"))
-				}
+				send(t, first, "JSON.SET", tag+"json", "$", "0", "NX")
+				require.Equal(t, n, send(t, first, "JSON.NUMINCRBY", tag+"json", ".", "200"))
+				send(t, first, "BF.ADD", tag+"filter", n)
+				require.Equal(t, strconv.Itoa(step), send(t, first, "BF.CARD", tag+"filter"))
 			}
 			once := []string{"DISKV.ONCE", "{a}once", session, strconv.Itoa(step), "INCR", "{a}once"}
 			send(t, first, once...)
@@ -67,7 +63,11 @@ func moveShards(t *testing.T, b builds) {
 }
 
 // The snapshot has a level that no earlier release supports, and an option that those before 0.4 do not know.
-func TestEarlierReleasesRefuseANewShardmaster(t *testing.T) { eachRelease(t, refuseShardmaster) }
+func TestOlderReleasesRefuseANewShardmaster(t *testing.T) { eachOlderRelease(t, refuseShardmaster) }
+
+func TestThePreviousReleaseRefusesANewShardmaster(t *testing.T) {
+	refuseShardmaster(t, withPrevious(t))
+}
 
 func refuseShardmaster(t *testing.T, b builds) {
 	t.Helper()

@@ -38,10 +38,6 @@ func startGroup(t *testing.T, b builds, o process.Options) *group {
 	o.Dir, o.Binary, o.Password, o.BootstrapOnce = g.dir, b.old.Server(), password, true
 	o.Args = []string{"--archive", g.archive, "--snapshot-min-bytes", "50000"}
 	g.Group = process.StartGroup(t, o)
-	if info, _ := g.Members[0].Info(); info["feature_level"] != b.level { // 0.2 begins at 0.1 if a member is late
-		require.NoError(t, g.AwaitField(t.Context(), "feature_level_next", b.level))
-		g.control(b.old, "upgrade finish")
-	}
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level", b.level))
 	send(g.t, g.Members[0], "ACL", "SETUSER", appUser, "on", ">"+appPassword, "~{app*", "+@all", "-@admin")
 	g.session = send(g.t, g.Members[0], "DISKV.SESSION")
@@ -141,6 +137,13 @@ func (g *group) followersFirst() []*process.Member {
 // former ones. Only the client of that member pauses.
 func (g *group) replace(m *process.Member, p process.Programs) {
 	g.t.Helper()
+	g.stopMember(m)
+	g.startMember(m, p)
+}
+
+// stopMember stops a member with a snapshot and a log, and its client.
+func (g *group) stopMember(m *process.Member) {
+	g.t.Helper()
 	c := g.clients[m.Index]
 	send(g.t, m, "SAVE")
 	c.awaitRounds()
@@ -148,10 +151,15 @@ func (g *group) replace(m *process.Member, p process.Programs) {
 	status, err := m.Stop(process.Patiently(g.t))
 	require.NoError(g.t, err)
 	require.Zero(g.t, status)
+}
+
+// startMember starts a member with some programs, and its client.
+func (g *group) startMember(m *process.Member, p process.Programs) {
+	g.t.Helper()
 	m.Binary = p.Server()
 	require.NoError(g.t, m.Start())
 	require.NoError(g.t, g.Ready(g.t.Context()))
-	c.start()
+	g.clients[m.Index].start()
 	g.use(m)
 }
 
@@ -203,23 +211,16 @@ func (g *group) start() {
 	}
 }
 
-// falseAlarm is what diskvlog verify up to 0.3 also says of a sound log, if a failover has replaced an entry shortly before a snapshot.
-const falseAlarm = "the slot was chosen with one value"
-
-// verify checks the files of the stopped group with the tools of a build. The present build decides about a possible falseAlarm.
+// verify checks the files of the stopped group with the tools of a build.
 // The archive must lead to the same keys as the directory of a member.
-func (g *group) verify(p, present process.Programs) {
+func (g *group) verify(p process.Programs) {
 	g.t.Helper()
 	var dirs []string
 	for _, m := range g.Members {
 		dirs = append(dirs, m.Dir)
 		require.NotContains(g.t, m.Output(), "differ", m.Name)
 	}
-	_, err := p.Run(g.t.Context(), "diskvlog verify", dirs...)
-	if err != nil && strings.Contains(err.Error(), falseAlarm) {
-		_, err = present.Run(g.t.Context(), "diskvlog verify", dirs...)
-	}
-	require.NoError(g.t, err)
+	g.run(p, "diskvlog verify", dirs...)
 	g.run(p, "diskvctl backup verify", g.archive)
 	const export = "diskvlog replay --until end --accepted --resp --prefix {app --prefix once --out -"
 	keys := g.run(p, export, dirs[0])

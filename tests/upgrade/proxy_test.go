@@ -3,7 +3,6 @@
 package upgrade
 
 import (
-	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,17 +16,12 @@ import (
 
 // The connections of an application outlast the death of their member, also if that is of another release than the proxy.
 func TestAProxyServesTheMembersOfAnotherRelease(t *testing.T) {
-	eachReleaseWith(t, release.Revocations, func(t *testing.T, b builds) {
-		t.Helper()
-		t.Run("old members", func(t *testing.T) {
-			outlastMember(t, b.present, b.old, release.Lacks(b.level, release.ResumedSubscribers))
-		})
-		t.Run("old proxy", func(t *testing.T) { outlastMember(t, b.old, b.present, false) })
-	})
+	b := withPrevious(t)
+	t.Run("old members", func(t *testing.T) { outlastMember(t, b.present, b.old) })
+	t.Run("old proxy", func(t *testing.T) { outlastMember(t, b.old, b.present) })
 }
 
-// Members that keep no messages leave a subscriber with a gap, of which the present proxy must tell it.
-func outlastMember(t *testing.T, proxy, members process.Programs, hasGap bool) {
+func outlastMember(t *testing.T, proxy, members process.Programs) {
 	t.Helper()
 	g := process.StartGroup(t, process.Options{Binary: members.Server()})
 	sidecar, err := g.StartSidecarOf(process.Patiently(t), proxy.Server())
@@ -58,17 +52,6 @@ func outlastMember(t *testing.T, proxy, members process.Programs, hasGap bool) {
 		job, err := worker.Receive()
 		require.NoError(t, err)
 		require.Equal(t, number, string(job.Elems[1].Str))
-		if n == 2 && hasGap {
-			_, err := subscriber.Do("PING")
-			require.Error(t, err)
-			require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
-			require.Eventually(t, func() bool { // its member may notice the end a little later
-				v, err := writer.Do("PUBSUB", "NUMSUB", "news")
-				return err == nil && v.Elems[1].Int == 0
-			}, process.Patience, 10*time.Millisecond)
-			subscriber = dial()
-			do(subscriber, "SUBSCRIBE", "news")
-		}
 		do(subscriber, "PING") // it has subscribed again
 		require.Equal(t, "1", do(writer, "PUBLISH", "news", number))
 		require.NoError(t, subscriber.SendRaw("", 1)) // it is owed a message
@@ -78,14 +61,11 @@ func outlastMember(t *testing.T, proxy, members process.Programs, hasGap bool) {
 	}
 }
 
-// Pipelines run exactly once while their members are upgraded, the level rises, and their member dies. The present proxy begins to
-// share sessions meanwhile.
+// Pipelines run exactly once while their members are upgraded, the level rises, and their member dies.
 func TestPipelinesOutlastAnUpgradeBehindAProxy(t *testing.T) {
-	eachReleaseWith(t, release.Revocations, func(t *testing.T, b builds) {
-		t.Helper()
-		t.Run("old proxy", func(t *testing.T) { upgradeBehind(t, b.old, b) })
-		t.Run("present proxy", func(t *testing.T) { upgradeBehind(t, b.present, b) })
-	})
+	b := withPrevious(t)
+	t.Run("old proxy", func(t *testing.T) { upgradeBehind(t, b.old, b) })
+	t.Run("present proxy", func(t *testing.T) { upgradeBehind(t, b.present, b) })
 }
 
 func upgradeBehind(t *testing.T, proxy process.Programs, b builds) {

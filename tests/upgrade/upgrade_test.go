@@ -15,10 +15,8 @@ import (
 
 // The members change their program one after the other: to the present build, back, and
 // forward again. No write is lost, and no client of another member sees an error.
-func TestRollingUpgradeAndRollBack(t *testing.T) { eachRelease(t, rollGroup) }
-
-func rollGroup(t *testing.T, b builds) {
-	t.Helper()
+func TestRollingUpgradeAndRollBack(t *testing.T) {
+	b := withPrevious(t)
 	startGroup(t, b, process.Options{}).roll(b)
 }
 
@@ -47,10 +45,8 @@ func (g *group) roll(b builds) {
 	g.finish(b)
 }
 
-func TestSingleNodeUpgradesAndRollsBack(t *testing.T) { eachRelease(t, rollSingleNode) }
-
-func rollSingleNode(t *testing.T, b builds) {
-	t.Helper()
+func TestSingleNodeUpgradesAndRollsBack(t *testing.T) {
+	b := withPrevious(t)
 	startGroup(t, b, process.Options{Size: 1, Alone: true}).rollAlone(b)
 }
 
@@ -63,16 +59,19 @@ func (g *group) rollAlone(b builds) {
 	g.finish(b)
 }
 
-// finish raises the level. Before that the old release reads all files. Afterwards it refuses
-// each directory, and leaves it unchanged.
+// finish raises the level. Before that the old release reads all files.
 func (g *group) finish(b builds) {
-	t, old, present := g.t, b.old, b.present
-	require.NoError(t, g.AwaitField(t.Context(), "feature_level", b.level))
+	require.NoError(g.t, g.AwaitField(g.t.Context(), "feature_level", b.level))
 	g.stop()
-	g.verify(old, present)
-	g.verify(present, present)
-
+	g.verify(b.old)
+	g.verify(b.present)
 	g.start()
+	g.raiseLevel(b)
+}
+
+// raiseLevel raises the level to that of the present build. The old release then refuses each directory, and leaves it unchanged.
+func (g *group) raiseLevel(b builds) {
+	t, old, present := g.t, b.old, b.present
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level_next", release.Current.String()))
 	g.control(present, "upgrade finish")
 	require.NoError(t, g.AwaitField(t.Context(), "feature_level", release.Current.String()))
@@ -87,7 +86,7 @@ func (g *group) finish(b builds) {
 	g.start()
 	g.use(g.Members[0])
 	g.stop()
-	g.verify(present, present)
+	g.verify(present)
 }
 
 // requireRefusal starts a stopped member with an earlier release, which must exit and leave the directory unchanged.

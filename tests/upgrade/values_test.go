@@ -10,27 +10,22 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
 	"diskv/tests/support/process"
 )
 
 // Each build reads, edits and receives the value files of the other one.
 func TestRollingUpgradeWithValuesOnDisk(t *testing.T) {
-	eachReleaseWith(t, release.ValuesOnDisk, func(t *testing.T, b builds) {
-		t.Helper()
-		g := startGroup(t, b, process.Options{})
-		g.spill()
-		g.roll(b)
-	})
+	b := withPrevious(t)
+	g := startGroup(t, b, process.Options{})
+	g.spill()
+	g.roll(b)
 }
 
 func TestSingleNodeUpgradesWithValuesOnDisk(t *testing.T) {
-	eachReleaseWith(t, release.ValuesOnDisk, func(t *testing.T, b builds) {
-		t.Helper()
-		g := startGroup(t, b, process.Options{Size: 1, Alone: true})
-		g.spill()
-		g.rollAlone(b)
-	})
+	b := withPrevious(t)
+	g := startGroup(t, b, process.Options{Size: 1, Alone: true})
+	g.spill()
+	g.rollAlone(b)
 }
 
 // coldKeys is the number of strings and of lists that spill. Together they exceed the group's --snapshot-min-bytes.
