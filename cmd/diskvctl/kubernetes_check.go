@@ -13,6 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/kube"
+	"diskv/internal/health"
+	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/internal/sys/certs"
 )
 
@@ -88,6 +91,9 @@ func (j *chartJobs) checkChange(cmd *cobra.Command, c *kube.Change, r *kube.Rele
 		return c.CheckPlacement(ctx, r, now)
 	}
 	now.AwaitNames(ctx, j.addressesOfPods(now.Members), net.DefaultResolver.LookupHost)
+	if err := checkReleases(ctx, j.addressesOfPods(now.Members), j.infoAsMember); err != nil {
+		return err
+	}
 	if err := j.checkAdmission(ctx); err != nil {
 		return err
 	}
@@ -135,6 +141,42 @@ func checkCertificate(files certs.Files, addresses []string) error {
 		}
 	}
 	return nil
+}
+
+// checkReleases returns an error if a member of this release could not serve beside the running ones, so that
+// the rollout would stop at its first pod. Members that do not answer prove nothing.
+func checkReleases(ctx context.Context, addresses []string, infoOf func(context.Context, string) map[string]string) error {
+	all := parallel(len(addresses), func(i int) map[string]string { return infoOf(ctx, addresses[i]) })
+	for i, info := range all {
+		if problem, _ := health.ReadInfo(info).BelowFloor(); problem != "" {
+			return fmt.Errorf("%s %s: first let all members run %v, and run diskvctl upgrade finish; or upgrade with one stop,"+
+				" as in docs/kubernetes.md#from-a-release-before-07", addresses[i], problem, release.Floor)
+		}
+	}
+	return nil
+}
+
+// infoAsMember returns the fields of a member's INFO, or nil. It uses no client, because that cannot talk to release 0.1.
+func (a *app) infoAsMember(ctx context.Context, address string) map[string]string {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	secret, err := a.secretOfPods()
+	if err != nil {
+		return nil
+	}
+	conn, err := a.dialAsMember(ctx, address, secret)
+	if err != nil {
+		return nil
+	}
+	context.AfterFunc(ctx, func() { _ = conn.Close() })
+	if _, err := conn.Write(resp.AppendCommand(nil, []byte("INFO"))); err != nil {
+		return nil
+	}
+	v, err := resp.NewReplyReader(conn, resp.ReplyOptions{}).ReadReply()
+	if err != nil {
+		return nil
+	}
+	return resp.InfoFields(v.Str)
 }
 
 // checkAdmission returns an error if the running members would not talk to one with the new cluster secret and CA.

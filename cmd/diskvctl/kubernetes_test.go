@@ -219,6 +219,34 @@ func TestChartRefusesWhatTheGroupCannotTake(t *testing.T) {
 	})
 }
 
+func TestChartRefusesAGroupBelowTheFloor(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ version, level, refusal string }{
+		{"0.6.0", "0.6", "runs release 0.6.0"},
+		{"0.7.0", "0.6", "has feature level 0.6"},
+		{"0.7.0", "0.7", ""},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			g := inproc.Start(t, 1, asPods)
+			a := newChartJob(t, g).app()
+			older := func(ctx context.Context, address string) map[string]string {
+				info := a.infoAsMember(ctx, address)
+				if info != nil {
+					info["diskv_version"], info["feature_level"] = c.version, c.level
+				}
+				return info
+			}
+			err := checkReleases(t.Context(), []string{g.Addrs[0] + "-down", g.Addrs[0]}, older)
+			if c.refusal == "" {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, c.refusal)
+			require.ErrorContains(t, err, "diskvctl upgrade finish")
+		})
+	}
+}
+
 func TestChartChecksTheCertificate(t *testing.T) {
 	own, other := filepath.Join(t.TempDir(), "own"), filepath.Join(t.TempDir(), "other")
 	require.NoError(t, certs.Generate(own, "*.diskv-members.shop.svc.cluster.local"))

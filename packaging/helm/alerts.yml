@@ -352,11 +352,3 @@ groups:
         annotations:
           summary: "Subscribers behind the proxy {{ $labels.instance }} may have missed messages."
           description: The proxy closes their connections, as a failure of Redis would. Check that they have connected again.
-
-      - alert: DiskvProxyUnprotected
-        expr: diskv_proxy_exactly_once == 0 and diskv_proxy_ready == 1
-        for: 1h
-        labels: {severity: warning}
-        annotations:
-          summary: "The group of the proxy {{ $labels.instance }} has a feature level below 0.6, so a failover can fail its writes."
-          description: Upgrade all members. diskvctl upgrade status shows what the group waits for.

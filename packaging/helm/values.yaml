@@ -4,7 +4,6 @@
 image:
   repository: localhost/diskv
   tag: "" # default: the version of the chart's application
-  release: "" # such as "0.4", for an image before 0.6 whose tag does not begin with its release
   pullPolicy: IfNotPresent
   pullSecrets: [] # such as [{name: registry}]
 
@@ -50,8 +49,6 @@ verify:
   schedule: "" # such as "0 3 * * *"; default: no CronJob
   location: "" # that of --archive
   keySecret: "" # an existing Secret with the key backup.key, for an encrypted archive
-# Flags of diskvctl restore, for helm template -s templates/restore.yaml. diskvctl kubernetes restore replaces that.
-restore: []
 
 # The data may take about two thirds of the memory limit.
 resources:

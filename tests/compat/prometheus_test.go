@@ -132,7 +132,6 @@ func TestEachAlertFiresForItsFaultOnly(t *testing.T) {
 		{"ProxyFailsCommands", series{"diskv_proxy_unknown_results_total": "0x70", "diskv_proxy_refused_commands_total": "0+1x70"}},
 		{"ProxyClosesClients", series{"diskv_proxy_evicted_connections_total": "0+1x70"}},
 		{"ProxyMissedMessages", series{"diskv_proxy_subscriber_gaps_total": "0+1x70"}},
-		{"ProxyUnprotected", series{"diskv_proxy_ready": "1x70", "diskv_proxy_exactly_once": "0x70"}},
 		{"MigrationStuck", series{"diskv_shards_awaited": "500x70"}},
 		{"", series{"diskv_shards_awaited": "500-1x70"}},
 	} {

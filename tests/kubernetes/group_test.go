@@ -36,11 +36,12 @@ func newGroup(t *testing.T, namespace string) *group {
 	g.run(`(umask 077; sed "s/user: admin}/user: admin, namespace: $NAMESPACE}/" "$RIG/kubeconfig" >kubeconfig)
 		kubectl create namespace $NAMESPACE
 		kubectl label namespace $NAMESPACE pod-security.kubernetes.io/enforce=restricted
-		mkdir packaging previous
+		mkdir packaging previous older
 		cp -RL "$REPOSITORY/packaging/helm" packaging/
 		cp -RL "$RIG/previous/packaging/helm" previous/
-		sed -Ei 's/cpu: 500m/cpu: 10m/; s/memory: 2Gi/memory: 256Mi/' {packaging,previous}/helm/values.yaml
-		sed -Ei 's/^(settleSeconds:) [0-9]+/\1 1/; s/(placementSeconds:) [0-9]+/\1 10/' packaging/helm/values.yaml`)
+		cp -RL "$RIG/older/packaging/helm" older/
+		sed -Ei 's/cpu: 500m/cpu: 10m/; s/memory: 2Gi/memory: 256Mi/' {packaging,previous,older}/helm/values.yaml
+		sed -Ei 's/^(settleSeconds:) [0-9]+/\1 1/; s/(placementSeconds:) [0-9]+/\1 10/' {packaging,previous}/helm/values.yaml`)
 	t.Cleanup(func() {
 		if t.Failed() {
 			g.describe()

@@ -10,31 +10,59 @@ import (
 	"diskv/internal/release"
 )
 
-// installPrevious installs the chart and the image of release 0.4, whose group waits for init.
-func (g *group) installPrevious() {
+// installEarlier installs the chart and the image of an earlier release: "previous", or "older", whose group waits for init.
+func (g *group) installEarlier(name string) {
 	g.t.Helper()
 	secret, _ := g.installation()
-	g.run(secret + "\nhelm install diskv previous/helm --set image.repository=$REGISTRY/diskv")
+	g.run(secret + "\nhelm install diskv " + name + "/helm --set image.repository=$REGISTRY/diskv")
+}
+
+// requireVersion checks the beginning of each member's version.
+func (g *group) requireVersion(version string) {
+	g.t.Helper()
+	for _, pod := range []string{"diskv-0", "diskv-1", "diskv-2"} {
+		require.Contains(g.t, g.run("kubectl exec "+pod+" -- diskvd version"), " "+version)
+	}
 }
 
 func TestUpgradeFromPreviousRelease(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "upgrade")
-	// Old members wait for DNS, so this rollout needs the chart's real pace.
+	// Members wait for DNS, so this rollout needs the chart's real pace.
 	g.run(`sed -i "s/^settleSeconds:.*/$(grep ^settleSeconds: "$REPOSITORY/packaging/helm/values.yaml")/" packaging/helm/values.yaml`)
-	g.installPrevious()
-	g.await(initialize, "")
+	g.installEarlier("previous")
 	g.awaitHealthy(3)
-	require.Contains(t, g.run("kubectl exec diskv-0 -- diskvd version"), " 0.4.")
+	g.requireVersion(release.Floor.String())
 	w := g.startWriter()
 	w.check()
 
 	g.step("the upgrade is no error for a client that reconnects and retries")
 	g.follow("Upgrade", 1)
 	w.checkUninterrupted()
-	for _, pod := range []string{"diskv-0", "diskv-1", "diskv-2"} {
-		require.Contains(t, g.run("kubectl exec "+pod+" -- diskvd version"), release.Version)
-	}
+	g.requireVersion(release.Version)
+}
+
+// withOneStop is the heading of the manual's upgrade from an older release.
+const withOneStop = "From a release before 0.7"
+
+func TestUpgradeFromAnOlderRelease(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, "older")
+	g.installEarlier("older")
+	g.await(initialize, "")
+	g.awaitHealthy(3)
+	g.requireVersion("0.4.")
+	w := g.startWriter()
+	w.check()
+
+	g.step("the check refuses a rolling upgrade")
+	g.refusesChange(g.block("Upgrade", 1), "docs/kubernetes.md#from-a-release-before-07")
+
+	g.step("all members start together")
+	g.follow(withOneStop, 1)
+	g.awaitHealthy(3)
+	w.check()
+	g.requireVersion(release.Version)
 
 	g.step("it has written the record")
 	g.await(formingLog, "nothing forms")
@@ -45,9 +73,9 @@ func TestUpgradeFromPreviousRelease(t *testing.T) {
 func TestUpgradeNeverForms(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, "unformed")
-	g.installPrevious()
+	g.installEarlier("older")
 	g.requireUnformed()
-	g.requireNoForming(g.edited(upgrade, "--wait", "--set-string image.tag=$VERSION"))
+	g.requireNoForming(g.edited(g.block(withOneStop, 1), " --wait", ""))
 	record := g.record()
 	require.Contains(t, record, `"state":"formed"`)
 

@@ -28,7 +28,6 @@ func TestChartRunsAGroup(t *testing.T) {
 		kubectl get service diskv diskv-members -o jsonpath='{range .items[*]}{.spec.selector}{"\n"}{end}'
 		kubectl get statefulset,pdb -o jsonpath='{range .items[*]}{.spec.selector.matchLabels}{"\n"}{end}'
 	} | sort -u`))
-	k.refuses("helm upgrade diskv packaging/helm --set members=5 --set-string image.tag=0.1.0", "upgrade the image first")
 
 	k.run(`echo '{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-again-diskv-3"},
 		"spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}}' | kubectl create -f -`)
@@ -74,23 +73,6 @@ func TestChartRunsAGroup(t *testing.T) {
 	k.startPods("diskv")
 	require.Contains(t, k.form("diskv"), "nothing forms")
 	k.await("kubectl exec diskv-0 -- diskvctl status || true", notFormed)
-
-	t.Log("the restore of release 0.4 brings the data back")
-	k.refuses("helm upgrade diskv packaging/helm --set restore={--from=/backups}", "no setting of a release")
-	require.NotContains(t, k.run(`exec 2>&1
-		kubectl scale statefulset diskv --replicas 0
-		helm get values diskv -o yaml |
-			helm template diskv packaging/helm -f - -s templates/restore.yaml --set "restore={--from=/backups,--old-users}" | kubectl create -f -`), "PodSecurity")
-	k.deletePods("diskv-{0,1,2}")
-	for i := range 3 {
-		k.run(k.jobCommand(fmt.Sprint("diskv-restore-", i)))
-	}
-	k.run("kubectl delete job -l diskv/restore=diskv; kubectl scale statefulset diskv --replicas 3")
-	require.NoError(t, k.change("diskv", "helm upgrade diskv packaging/helm --reuse-values"))
-	k.startPods("diskv")
-	k.awaitReady("diskv")
-	k.await(readAll, "hello")
-
 	k.deletePods("diskv-{0,1,2}")
 
 	t.Log("shardmasters with TLS, from the chart of release 0.1")

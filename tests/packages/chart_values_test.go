@@ -34,11 +34,7 @@ func TestChartContents(t *testing.T) {
 	require.Contains(t, s.run(render+"--set settleSeconds=null"), "settle=30s")
 	require.Contains(t, s.run(render+"--set form=false,members=1"), `["form","--members=1","--form=false"]`)
 	require.NotContains(t, text, "minReadySeconds:")
-	require.Contains(t, s.run(render+"--set image.tag=0.1.0"), "minReadySeconds: 30")
-	require.NotRegexp(t, "kind: (Job|Role)|AWAIT_INIT", s.run(render+"--set image.tag=0.4.0"), "that image lacks the commands")
-	require.NotRegexp(t, "kind: (Job|Role)|AWAIT_INIT", s.run(render+"--set image.tag=custom,image.release=0.4"))
-	require.Contains(t, s.run(render+"--set image.tag=0.5.0,image.release=0.4"), "AWAIT_INIT", "an upgrade reuses the old value")
-	require.Contains(t, s.run(render+"--set image.tag=,image.release=0.4"), "AWAIT_INIT", "also with the chart's own tag")
+	require.Contains(t, s.run(render+"--set image.tag=0.7.0,image.release=0.4"), "AWAIT_INIT", "an upgrade reuses the old value")
 
 	for _, rule := range regexp.MustCompile(`.*apiGroups.*`).FindAllString(s.run(render+"--set switchTLS=disable"), -1) {
 		require.Regexp(t, `resourceNames|\[pods\], verbs: \[list\]`, rule)
@@ -59,7 +55,8 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		"resources.limits.mem=1Gi":          "'memory'",
 		"metrics.serviceMonitor.enable=1":   "'enabled'",
 		"tolerations[0].efect=NoSchedule":   "'effect'",
-		"members=1,image.tag=0.4.0":         "needs an image of release 0.5",
+		"image.tag=0.6.0":                   "needs an image of release 0.7",
+		"restore={--from=/backups}":         "use diskvctl kubernetes restore",
 		"flags={--peers=}":                  "conflicts",
 		"env.DISKV_BOOTSTRAP=true":          "conflicts",
 		"diskvConfig=tls-port 6379":         "conflicts",

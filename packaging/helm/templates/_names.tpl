@@ -17,26 +17,6 @@
 {{ $top := first . }}{{ range $i := until (int (last .)) }}{{ if $i }},{{ end }}{{ include "diskv.name" $top }}-{{ $i }}{{ include "diskv.suffix" $top }}{{ end }}
 {{- end }}
 
-{{- /* A tag that names a release wins, because --reuse-values keeps the image.release of the image before. */}}
-{{- define "diskv.release" -}}
-{{ regexFind "^v?0\\.[0-9]+" (.Values.image.tag | default .Chart.AppVersion | toString) | default .Values.image.release }}
-{{- end }}
-
-{{- /* Not empty if the image is diskv 0.1, whose members are fixed and whose probes cannot wait. */}}
-{{- define "diskv.firstRelease" -}}
-{{ regexFind "^v?0\\.1([.@-]|$)" (include "diskv.release" .) }}
-{{- end }}
-
-{{- /* Not empty if the image is of release 0.5 or later, and so has the commands of the chart's jobs. */}}
-{{- define "diskv.hasJobs" -}}
-{{ if not (regexMatch "^v?0\\.[1-4]([.@-]|$)" (include "diskv.release" .)) }}true{{ end }}
-{{- end }}
-
-{{- /* Not empty if the image is of release 0.6 or later. */}}
-{{- define "diskv.hasJobsOf06" -}}
-{{ if not (regexMatch "^v?0\\.[1-5]([.@-]|$)" (include "diskv.release" .)) }}true{{ end }}
-{{- end }}
-
 {{- define "diskv.secret" -}}
 {{ .Values.secret | default (include "diskv.name" .) }}
 {{- end }}

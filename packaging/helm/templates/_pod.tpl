@@ -93,9 +93,7 @@ securityContext:
 {{- /* The variables of diskvd that the check of an upgrade needs too. */}}
 {{- define "diskv.memberEnv" -}}
 - {name: DISKV_AWAIT_PLACE, value: "true"}
-{{- if include "diskv.hasJobs" . }}
 - {name: DISKV_AWAIT_INIT, value: "true"}
-{{- end }}
 {{- if include "diskv.files" . }}
 - {name: DISKV_CONFIG, value: /etc/diskv/config/diskv.conf}
 {{- end }}

@@ -36,7 +36,10 @@ newer values, so all templates must do without their defaults.
 {{- if and (.Values.verify).schedule (not (.Values.verify).location) }}
 {{- fail "verify.schedule needs verify.location: give it the location of the archive" }}
 {{- end }}
-{{- if and (eq (int .Values.members) 1) (not (include "diskv.hasJobs" .)) }}
-{{- fail "members=1 needs an image of release 0.5 or later, because an earlier one would form a new group on each empty volume" }}
+{{- if .Values.restore }}
+{{- fail "restore is no setting of a release: use diskvctl kubernetes restore, as docs/kubernetes.md#restore shows" }}
+{{- end }}
+{{- if regexMatch "^v?0\\.[1-6]([.@-]|$)" (toString .Values.image.tag) }}
+{{- fail (printf "image.tag is %v, and this chart needs an image of release 0.7 or later: see docs/kubernetes.md#from-a-release-before-07" .Values.image.tag) }}
 {{- end }}
 {{- end }}

@@ -153,7 +153,6 @@ spec:
           command: [diskvctl, version]
 {{- end }}
 
-{{- if include "diskv.hasJobs" . }}
 {{- $name := include "diskv.name" . }}
 {{- $hook := dict "helm.sh/hook" "pre-upgrade,pre-rollback" "helm.sh/hook-delete-policy" "before-hook-creation,hook-succeeded" }}
 {{- $before := merge (dict "helm.sh/hook-weight" "-1") $hook }}
@@ -205,4 +204,3 @@ spec:
   ttlSecondsAfterFinished: 3600
   template:
     {{- $pod | nindent 4 }}
-{{- end }}

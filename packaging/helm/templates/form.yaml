@@ -12,10 +12,8 @@ prunes it. docs/dev/kubernetes.md has the argument.
 # A member that has never restarted would know of a group that a person has formed.
 - {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get]}
 {{- end }}
-{{- if include "diskv.hasJobs" . }}
 {{- $role := print (include "diskv.name" .) "-form" }}
 {{- $form := hasKey .Values "form" | ternary .Values.form true }}
 {{- include "diskv.rights" (dict "root" . "name" $role "account" .Values.serviceAccountName "rules" (include "diskv.formRules" .)) }}
 {{- $command := list "form" (print "--members=" .Values.members) (print "--form=" $form) }}
 {{- include "diskv.job" (dict "root" . "kind" "form" "account" (.Values.serviceAccountName | default $role) "command" $command) }}
-{{- end }}

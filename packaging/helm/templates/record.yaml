@@ -4,7 +4,7 @@ closes one that an earlier installation has left unseen. As a hook it outlives t
 A hook replaces an object of its name, so only a Helm that sees the cluster may render it.
 */}}
 {{- $name := print (include "diskv.name" .) "-formed" }}
-{{- if and .Release.IsInstall (include "diskv.hasJobsOf06" .) (lookup "v1" "Service" .Release.Namespace "") }}
+{{- if and .Release.IsInstall (lookup "v1" "Service" .Release.Namespace "") }}
 {{- $record := lookup "v1" "ConfigMap" .Release.Namespace $name }}
 {{- if or (not $record) (eq (dig "data" "state" "" $record) "installed") }}
 apiVersion: v1

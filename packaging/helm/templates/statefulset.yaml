@@ -35,9 +35,6 @@ spec:
   serviceName: {{ $name }}-members
   # No member is ready alone, so all start together. Upgrades still take one at a time.
   podManagementPolicy: Parallel
-  {{- if include "diskv.firstRelease" . }}
-  minReadySeconds: {{ $settle }}
-  {{- end }}
   selector:
     matchLabels: {{ include "diskv.labels" . }}
   template:

@@ -7,7 +7,7 @@
 - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get]}
 - {apiGroups: [""], resources: [pods], resourceNames: {{ include "diskv.ordinals" $name }}, verbs: [get, delete]}
 {{- end }}
-{{- if and (include "diskv.hasJobs" .) (include "diskv.switchesTLS" .) }}
+{{- if include "diskv.switchesTLS" . }}
 {{- $role := print (include "diskv.name" .) "-tls" }}
 {{- include "diskv.rights" (dict "root" . "name" $role "rules" (include "diskv.switchRules" .)) }}
 {{- include "diskv.job" (dict "root" . "kind" "tls" "account" $role "command" (list "switch-tls")) }}

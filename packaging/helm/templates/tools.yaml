@@ -37,7 +37,6 @@ spec:
 {{- end }}
 
 {{- $name := include "diskv.name" . }}
-{{- if include "diskv.hasJobs" . }}
 ---
 # diskvctl kubernetes makes its jobs from this template.
 apiVersion: v1
@@ -47,9 +46,8 @@ metadata:
   labels: {{ include "diskv.labels" . }}
 data:
   pod: {{ include "diskv.toolPod" (dict "root" .) | fromYaml | toJson | quote }}
-  # From release 0.6 on, the image can leave a checksum of a tool's output.
-  sums: {{ include "diskv.hasJobsOf06" . | default "false" | quote }}
-{{- end }}
+  # diskvctl of release 0.7 checks a tool's output only with this.
+  sums: "true"
 {{- with .Values.verify }}
 {{- if .schedule }}
 {{- $command := list "diskvctl" "backup" "verify" .location }}

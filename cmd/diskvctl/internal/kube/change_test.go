@@ -193,7 +193,7 @@ func TestReplaceSparesTheLastSurvivor(t *testing.T) {
 		"its node is dead": running + ", 'ready': true",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).install()
+			c := outageOf(t, intactVolume, emptyVolume, emptyVolume)
 			for i, status := range []string{running, lost, lost} {
 				c.setReady(i, "False")
 				c.put("pods/"+c.podName(i), "{'status': {'containerStatuses': [{'name': '%s', %s}]}}", memberContainer, status)
@@ -201,12 +201,9 @@ func TestReplaceSparesTheLastSurvivor(t *testing.T) {
 			require.ErrorContains(t, c.replace([]string{"diskv-0", "diskv-1"}, true), "diskv-0 runs, and no member", why)
 			require.Empty(t, c.changes)
 
-			c.control = func() {
-				for i := range 3 {
-					c.put("persistentvolumeclaims/"+c.claimName(i), "{}")
-				}
-			}
-			require.NoError(t, c.replace([]string{"diskv-1", "diskv-2"}, true), why)
+			deleted, err := c.replaceTwo(false, func() {})
+			require.NoError(t, err, why)
+			require.Equal(t, 2, deleted)
 		})
 	}
 }

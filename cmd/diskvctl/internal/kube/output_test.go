@@ -32,11 +32,9 @@ func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
 		"a rotation behind the whole output": {"a\nb\n", "b\n", sumOf("a\nb\n"), true},
 		"a rotation between two streams":     {"a\n", "b\nc\n", sumOf("a\nb\nc\n"), false},
 		"a rotation before the first stream": {"", "b\n", sumOf("a\nb\n"), false},
-		"an image without checksums":         {"a\n", "b\nc\n", "", false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSite(t)
-			s.put("configmaps/diskv-tools", "{'data': {'sums': '%t'}}", c.message != "")
 			s.outcome = func(string) (string, int) { return c.first, -1 }
 			time.AfterFunc(time.Minute+time.Millisecond, func() {
 				s.mu.Lock()
@@ -47,7 +45,7 @@ func TestOutputArrivesWholeOrTheRunFails(t *testing.T) {
 			})
 			var out strings.Builder
 			err := s.tools.Run(t.Context(), []string{"diskvlog", "dump"}, &out)
-			require.Equal(t, c.message != "", strings.HasSuffix(s.ran[0], "job run -- diskvlog dump"), name)
+			require.True(t, strings.HasSuffix(s.ran[0], "job run -- diskvlog dump"), name)
 			if !c.whole {
 				require.ErrorIs(t, err, errRotated, name)
 				return

@@ -65,11 +65,7 @@ func (t *Tools) Replace(ctx context.Context, names []string, r Replacement) erro
 		return fmt.Errorf("the StatefulSet has %d of %d pods, and only a pod gets a new claim: first run %s", set.Spec.Replicas, set.members(), t.command("start"))
 	}
 	if ready < paxos.Quorum(set.members()) {
-		readable, err := t.hasJobs(ctx)
-		if readable {
-			err = t.checkCopies(ctx, set.members(), lost, r)
-		}
-		if err != nil {
+		if err := t.checkCopies(ctx, set.members(), lost, r); err != nil {
 			return err
 		}
 	}

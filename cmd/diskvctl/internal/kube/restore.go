@@ -191,15 +191,10 @@ func (t *Tools) Resume(ctx context.Context, force bool) error {
 	if err := t.endVolumeJobs(ctx); err != nil {
 		return fmt.Errorf("no member was started: %w", err)
 	}
-	readable, err := t.hasJobs(ctx)
-	if readable && !force {
-		err = t.checkOneGroup(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("no member was started: %w", err)
-	}
 	if force { // once the members have run, their volumes no longer show a restore
 		t.settleAttempt(ctx, true)
+	} else if err := t.checkOneGroup(ctx); err != nil {
+		return fmt.Errorf("no member was started: %w", err)
 	}
 	return t.Start(ctx)
 }

@@ -17,7 +17,6 @@ type podTemplate struct {
 	Spec object `json:"spec"`
 
 	container object // the only one in Spec
-	sums      bool   // the image can leave a checksum of a tool's output
 }
 
 // template reads the chart's template for tools.
@@ -25,12 +24,12 @@ func (t *Tools) template(ctx context.Context) (*podTemplate, error) {
 	var stored configMap
 	err := t.API.get(ctx, configMaps, t.Name+"-tools", &stored)
 	if notFound(err) {
-		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name; the chart and the image must be of release 0.5 or later", t.API.Namespace, err)
+		return nil, fmt.Errorf("namespace %s: %w: check --namespace and --name; the chart and the image must be of release 0.7 or later", t.API.Namespace, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	template := &podTemplate{sums: stored.Data["sums"] == "true"}
+	template := new(podTemplate)
 	err = json.Unmarshal([]byte(stored.Data["pod"]), template)
 	if containers, _ := template.Spec["containers"].([]any); len(containers) == 1 {
 		template.container, _ = containers[0].(object)
@@ -56,7 +55,7 @@ func (p *podTemplate) mount(name, path string, source object) {
 // assign completes the template for a task of a release.
 func (p *podTemplate) assign(work task, release string) {
 	var command []string
-	if work.summed && p.sums {
+	if work.summed {
 		command = jobCommand("run", "--")
 	}
 	for _, word := range work.command {

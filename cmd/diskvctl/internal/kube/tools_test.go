@@ -102,7 +102,7 @@ func TestToolPassesOnItsOutputAndStatus(t *testing.T) {
 		})
 		require.Equal(t, cli.ExitError{Status: 7}, run())
 		require.Equal(t, "first\nsecond\n", out.String())
-		require.Equal(t, []string{"3 <nil> - diskvctl undo --key=$$(HOME) --private-key=/etc/diskv/key/backup.key"}, s.ran)
+		require.Equal(t, []string{"3 <nil> - diskvctl kubernetes job run -- diskvctl undo --key=$$(HOME) --private-key=/etc/diskv/key/backup.key"}, s.ran)
 		require.Empty(t, s.keys("jobs/"))
 
 		s.control = func() {}

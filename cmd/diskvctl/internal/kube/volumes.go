@@ -128,15 +128,6 @@ func (t *Tools) endSurvey(ctx context.Context, j *job) {
 	}
 }
 
-// hasJobs reports whether the chart is of release 0.5 or later.
-func (t *Tools) hasJobs(ctx context.Context) (bool, error) {
-	err := t.API.getSurely(ctx, configMaps, t.Name+"-tools", nil)
-	if notFound(err) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // checkOneGroup prints the state that the members will serve. It returns an error for a mixture of states.
 func (t *Tools) checkOneGroup(ctx context.Context) error {
 	set, err := t.statefulSet(ctx)
