@@ -2,7 +2,6 @@ package kv
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -20,43 +19,29 @@ import (
 
 var errPartDiffers = errors.New("a part has another type or form than the one before")
 
-// ChunkChecker checks the layout of the collections in the chunks of one stream. The zero
-// value is ready. It cannot check a collection whose earlier parts it has not seen, so it keeps a copy of them.
-type ChunkChecker struct {
+// chunkChecker checks the layout of the collections in the chunks of one stream. It cannot check a collection
+// whose earlier parts it has not seen.
+type chunkChecker struct {
 	key        []byte // of unfinished
 	unfinished Collection
 
-	level release.Level // of the receiver; 0: that of this release
+	level release.Level // of the receiver
 }
 
-// Check checks the next chunk. An error leaves the checker unchanged.
-func (c *ChunkChecker) Check(chunk []byte) error {
-	_, entries, err := sharding.ReadChunk(chunk)
-	if err != nil {
-		return err
-	}
-	next := *c
-	if _, err := next.entries(entries); err != nil {
-		return err
-	}
-	*c = next
-	return nil
-}
-
-// CheckChunk is [ChunkChecker.Check] without a copy: it uses the parts that the store has installed. So it skips the rest of
+// CheckChunk checks the collections in a chunk, with the parts that the store has installed. So it skips the rest of
 // a collection unless the chunk is the next one of its stream.
 func (s *Store) CheckChunk(chunk []byte) error {
 	head, entries, err := sharding.ReadChunk(chunk)
 	if err != nil {
 		return err
 	}
-	_, err = checkerAfter(s.shards.Partial(&head), 0).entries(entries)
+	_, err = checkerAfter(s.shards.Partial(&head), release.Current).entries(entries)
 	return err
 }
 
 // checkerAfter returns a checker that has seen the received parts of an unfinished shard, which may be nil.
-func checkerAfter(partial *keyspace.ShardData, l release.Level) *ChunkChecker {
-	c := &ChunkChecker{level: l}
+func checkerAfter(partial *keyspace.ShardData, l release.Level) *chunkChecker {
+	c := &chunkChecker{level: l}
 	if partial != nil {
 		if it, ok := partial.Items.Max(); ok && it.Kind() != TypeString {
 			c.key, c.unfinished = it.Key(), Collection{it.Kind(), it.Entries()}
@@ -66,7 +51,7 @@ func checkerAfter(partial *keyspace.ShardData, l release.Level) *ChunkChecker {
 }
 
 // entries checks the entries of a chunk, and returns the work for that.
-func (c *ChunkChecker) entries(entries []byte) (cost int64, err error) {
+func (c *chunkChecker) entries(entries []byte) (cost int64, err error) {
 	err = sharding.EachPart(entries, func(p *image.Part) error {
 		if len(p.Entries) == 0 {
 			return nil
@@ -81,7 +66,7 @@ func (c *ChunkChecker) entries(entries []byte) (cost int64, err error) {
 }
 
 // part checks the next part of a collection.
-func (c *ChunkChecker) part(p *image.Part) error {
+func (c *chunkChecker) part(p *image.Part) error {
 	v, continues := c.unfinished, p.First == c.unfinished.entries.Len() && bytes.Equal(p.Key, c.key)
 	c.key, c.unfinished = nil, Collection{}
 	switch {
@@ -92,12 +77,11 @@ func (c *ChunkChecker) part(p *image.Part) error {
 	case p.Type != v.kind || p.Form != v.entries.Form:
 		return errPartDiffers
 	}
-	level := cmp.Or(c.level, release.Current)
-	if needed := datatype.Rows[p.Type].Level; needed > level {
+	if needed := datatype.Rows[p.Type].Level; needed > c.level {
 		return fmt.Errorf("the type needs feature level %v", needed)
 	}
 	v.entries = v.entries.Splice(p.First, p.First, p.Entries...)
-	if err := types.Of(v.kind).Check(value.Part{Entries: &v.entries, First: p.First, Last: p.Next == 0, Level: level}); err != nil || p.Next == 0 {
+	if err := types.Of(v.kind).Check(value.Part{Entries: &v.entries, First: p.First, Last: p.Next == 0, Level: c.level}); err != nil || p.Next == 0 {
 		return err
 	}
 	c.key, c.unfinished = bytes.Clone(p.Key), v

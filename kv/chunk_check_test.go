@@ -18,9 +18,8 @@ import (
 
 // transfer moves the key k from group 1 to group 2.
 type transfer struct {
-	from   *Outgoing
-	to     *Store
-	leader ChunkChecker
+	from *Outgoing
+	to   *Store
 }
 
 func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
@@ -56,11 +55,7 @@ func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) 
 		chunk, err := x.from.Chunk(cursor, limit)
 		require.NoError(t, err)
 		if objection == nil {
-			twin := x.leader
-			require.Equal(t, twin.Check(chunk), x.to.CheckChunk(chunk), "the installed parts serve as well as a copy")
-			if objection = x.leader.Check(chunk); objection != nil {
-				require.Equal(t, objection, x.leader.Check(chunk), "the same chunk again")
-			}
+			objection = x.to.CheckChunk(chunk)
 		}
 		if reply = string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))); reply != "+OK\r\n" {
 			require.Equal(t, cursor, x.to.Migration().Incoming[0].Cursor)
@@ -113,7 +108,7 @@ func TestAPartMustContinueItsCollection(t *testing.T) {
 	x := newTransfer(t, release.Second, collectionFrom(TypeSet, draft.SmallForm, entries...))
 	chunk, err := x.from.Chunk(nil, 0)
 	require.NoError(t, err)
-	require.NoError(t, x.leader.Check(chunk))
+	require.NoError(t, x.to.CheckChunk(chunk))
 	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))))
 	x.from = newTransfer(t, release.Second, collectionFrom(TypeList, 0, entries...)).from
 	reply, objection := x.run(t, 0)

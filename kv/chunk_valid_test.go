@@ -25,14 +25,13 @@ func TestValidCollectionsPassTheChecksOfChunks(t *testing.T) {
 		b := newGroup(t, 2)
 		b.store.RaiseLevel(release.Second)
 		b.take(c[2], c[1])
-		var leader kv.ChunkChecker
 		for n := 1; len(b.store.Migration().Incoming) > 0; n++ {
 			chunk, err := out.Chunk(b.store.Migration().Incoming[0].Cursor, limit)
 			require.NoError(t, err)
-			require.NoError(t, leader.Check(chunk))
+			require.NoError(t, b.store.CheckChunk(chunk))
 			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
-			if n%100 == 0 { // a restart and a new leader in the middle of a collection
-				b.store, leader = copyOf(t, b.store), kv.ChunkChecker{}
+			if n%100 == 0 { // a restart in the middle of a collection
+				b.store = copyOf(t, b.store)
 				b.store.RaiseLevel(release.Second)
 			}
 		}

@@ -15,11 +15,7 @@ func createsIfAbsent(spec *Spec) bool {
 	return spec != nil && spec.Group == "stream" && (spec.Name == "create" || spec.Name == "createconsumer")
 }
 
-// mayFindPresent reports whether only the state can tell if a command creates something, in a group with a feature level.
-func (p *Prepared) mayFindPresent(level release.Level) bool {
-	return level >= release.DrainingWorkers && createsIfAbsent(p.spec)
-}
-
+// mayFindPresent reports whether only the state can tell if a command creates something.
 func (s *Store) mayFindPresent(a *admission) bool {
 	return s.has(release.DrainingWorkers) && createsIfAbsent(a.spec)
 }

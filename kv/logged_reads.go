@@ -71,17 +71,10 @@ func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
 	return append(dst, SentBack...)
 }
 
-// MayBeLogged reports whether a read of a pipeline can go through the log at a feature level. An older store sends no read
-// back, so it gets only those whose work follows from the size of their keys. It is not meant for embedding.
-func (p *Prepared) MayBeLogged(level release.Level) bool {
-	rides, narrow := p.MayRide()
-	switch {
-	case !rides || level < release.CountedReplies || p.spec.Flags&command.QueryOnly != 0 || p.readsUnnamed():
-		return false
-	case level >= release.BoundedLoggedReads:
-		return true
-	}
-	return narrow && p.spec.Name != "lcs"
+// MayBeLogged reports whether a read of a pipeline can go through the log.
+func (p *Prepared) MayBeLogged() bool {
+	rides, _ := p.MayRide()
+	return rides && p.spec.Flags&command.QueryOnly == 0 && !p.readsUnnamed()
 }
 
 // exceededLimit reports whether a command was undone for a limit that Redis does not have. A script or a transaction may have been

@@ -1,7 +1,6 @@
 package kv_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -114,17 +113,14 @@ func TestTheReplyToAProxysReadIsHeldOrTheRestIsSentBack(t *testing.T) {
 }
 
 func TestWhichReadsMayBeLogged(t *testing.T) {
-	for line, from := range map[string]release.Level{
-		"GET k": release.Sixth, "HGET k f": release.Sixth, "LLEN k": release.Sixth,
-		"LRANGE k 0 -1": release.Sixth, "ZUNION 1 k": release.Sixth, "MGET k l": release.Sixth, "DISKV.EXEC k 0 2 GET k": release.Sixth,
-		"DBSIZE": release.Seventh, "LCS k l": release.Seventh,
-		"RANDOMKEY": 0, "OBJECT ENCODING k": 0, "SCAN 0": 0, "SORT_RO k BY w*": 0,
+	for line, may := range map[string]bool{
+		"GET k": true, "HGET k f": true, "LLEN k": true, "LRANGE k 0 -1": true, "ZUNION 1 k": true, "MGET k l": true,
+		"DISKV.EXEC k 0 2 GET k": true, "DBSIZE": true, "LCS k l": true,
+		"RANDOMKEY": false, "OBJECT ENCODING k": false, "SCAN 0": false, "SORT_RO k BY w*": false,
 	} {
 		p, refusal := kv.Prepare(kvtest.Args(t, line))
 		require.Empty(t, refusal, line)
-		for _, level := range []release.Level{release.Fifth, release.Sixth, release.Seventh} {
-			require.Equal(t, from != 0 && level >= from, p.MayBeLogged(level), fmt.Sprint(line, " at ", level))
-		}
+		require.Equal(t, may, p.MayBeLogged(), line)
 	}
 }
 

@@ -3,7 +3,6 @@ package kv
 import (
 	"slices"
 
-	"diskv/internal/release"
 	"diskv/internal/state/diskspace"
 	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/spill"
@@ -36,17 +35,14 @@ const (
 	errNearlyFull = diskspace.NearlyFull
 )
 
-// TakesLowDiskStamp reports whether a command gets the stamp [Command.LowDisk] in place of a refusal, in a group with a feature level.
-func (p *Prepared) TakesLowDiskStamp(level release.Level) bool {
-	if p.mayNeedNoSpace {
-		return level >= release.StampedLowDisk
-	}
-	return p.Grows && (p.OnlyMoves(level) || p.mayRenew(level) || p.mayFindPresent(level))
+// TakesLowDiskStamp reports whether a command gets the stamp [Command.LowDisk] in place of a refusal.
+func (p *Prepared) TakesLowDiskStamp() bool {
+	return p.mayNeedNoSpace || p.Grows && (p.OnlyMoves() || p.mayRenew() || createsIfAbsent(p.spec))
 }
 
-// OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth from feature level 0.6 on.
-func (p *Prepared) OnlyMoves(level release.Level) bool {
-	return level >= release.DrainingWorkers && p.spec != nil && onlyMoves(p.spec, p.Command.Args, p.transaction)
+// OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth.
+func (p *Prepared) OnlyMoves() bool {
+	return p.spec != nil && onlyMoves(p.spec, p.Command.Args, p.transaction)
 }
 
 // LogSpace has the bytes that the log may still take on a low disk: for any write, and for the deletion of keys.

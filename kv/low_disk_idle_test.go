@@ -85,7 +85,7 @@ func (w *idleTwins) writeInEachWay(way int, words []string) (answered bool) {
 	if refusal != nil || !p.Write {
 		return false
 	}
-	if !p.Keyed || p.Spec.MayPublish() || p.Grows && !p.OnlyMoves(release.Current) || strings.HasPrefix(p.Spec.Name, "diskv.") {
+	if !p.Keyed || p.Spec.MayPublish() || p.Grows && !p.OnlyMoves() || strings.HasPrefix(p.Spec.Name, "diskv.") {
 		w.log(words...)
 		return false
 	}

@@ -20,9 +20,8 @@ func machineAt(t *testing.T, level release.Level) *machine {
 
 func TestValuesOfRedis8NeedTheirLevel(t *testing.T) {
 	for _, pair := range []string{"maxmemory-policy allkeys-lrm", "notify-keyspace-events KEo", "notify-keyspace-events ST", "script-forbidden-commands keys"} {
-		p, refusal := kv.Prepare(args(t, "DISKV.SETTINGS "+pair))
+		_, refusal := kv.Prepare(args(t, "DISKV.SETTINGS "+pair))
 		require.Nil(t, refusal)
-		require.Equal(t, release.Third, p.Level, pair)
 		require.Regexp(t, "^-ERR", machineAt(t, release.Second).do("DISKV.SETTINGS "+pair))
 		m := machineAt(t, release.Third)
 		m.expect("DISKV.SETTINGS "+pair, "+OK")

@@ -38,9 +38,9 @@ func renewedValue(spec *Spec, args [][]byte) (value []byte, ok bool) {
 	return value, len(value) <= maxRenewed
 }
 
-// mayRenew reports whether only the state can tell if a command is growth or a renewal, in a group with a feature level.
-func (p *Prepared) mayRenew(level release.Level) bool {
-	if level < release.DrainingWorkers || p.spec == nil {
+// mayRenew reports whether only the state can tell if a command is growth or a renewal.
+func (p *Prepared) mayRenew() bool {
+	if p.spec == nil {
 		return false
 	}
 	_, ok := renewedValue(p.spec, p.Command.Args)

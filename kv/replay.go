@@ -135,26 +135,12 @@ func (g *GroupSetting) parseAt(l release.Level, text []byte) (value int64, refus
 	return g.Parse(text)
 }
 
-// LevelOf returns the feature level that a valid text of the setting needs.
-func (g *GroupSetting) LevelOf(text []byte) release.Level {
-	needed := g.level
-	for _, earlier := range earlierSyntax[g.Name] {
-		if _, refusal := earlier.parse(text); refusal != "" {
-			needed = max(needed, earlier.below)
-		}
-	}
-	return needed
-}
-
 func limitsDatabases(u *acl.User) bool {
 	return slices.ContainsFunc(strings.Fields(u.Line())[2:], func(rule string) bool { return acl.IsDatabaseRule(strings.Trim(rule, "()")) })
 }
 
 // MaxFirstArgs is the largest number of arguments at feature level 0.1.
 const MaxFirstArgs = command.MaxArgs
-
-// MaxTransaction is the largest number of commands in a transaction at feature level 0.1.
-const MaxTransaction = 1 << 14
 
 // replySlack is the number of bytes by which the reply of a script may exceed the largest value at feature level 0.1.
 const replySlack = 64 << 10

@@ -178,8 +178,8 @@ func changeSettings(c *command.Call) {
 		}
 		if !c.Checking() {
 			c.Space.AddEffect(uint64(value))
-		} else if needed := groupSettingNamed(string(c.Args[i])).LevelOf(c.Args[i+1]); needed > release.SettingLevels {
-			c.Uses(needed) // a member of release 0.2 must not meet it in the log
+		} else {
+			c.Uses(groupSettingNamed(string(c.Args[i])).level)
 		}
 	}
 	if !c.Checking() {

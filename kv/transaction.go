@@ -20,9 +20,13 @@ import (
 // transaction as one command, DISKV.EXEC. A watch is only a token that names a slot: each key knows the slot of its
 // last change, so any member can decide alike whether it has changed since.
 
-// MaxWatched is the largest number of watched keys in a transaction at feature level 0.1. At every level, it decides on the
-// error for a count that exceeds the arguments.
-const MaxWatched = 1 << 14
+// The limits of a transaction at feature level 0.1, which any member can hold. They belong to the log format.
+const (
+	// MaxTransaction is the number of commands.
+	MaxTransaction = 1 << 14
+	// MaxWatched is the number of watched keys.
+	MaxWatched = 1 << 14
+)
 
 var (
 	errTransactionForm = "ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]"

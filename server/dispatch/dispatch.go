@@ -12,7 +12,6 @@ package dispatch
 
 import (
 	"diskv/internal/redis/resp"
-	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -107,7 +106,7 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
-	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp(release.Floor)
+	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp()
 	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
 	if text := d.refuseForDisk(&p); text != "" {
 		return nil, resp.AppendError(nil, text)
@@ -131,7 +130,7 @@ func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 	switch {
 	case d.NoRoom == "":
 		return ""
-	case p.Grows && !p.TakesLowDiskStamp(release.Floor):
+	case p.Grows && !p.TakesLowDiskStamp():
 		return d.NoRoom
 	case !d.hasStore():
 		return ""
@@ -199,7 +198,7 @@ func (d *Dispatcher) Enter(at *replica.Waiter) {
 	switch {
 	case !ok || !p.Blocks() || !p.Write:
 		w.Answer(resp.AppendError(nil, "ERR the leader cannot wait for this command: run the same release on every member"))
-	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves(release.Floor):
+	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves():
 		w.Answer(resp.AppendError(nil, d.NoRoom))
 	default:
 		p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas

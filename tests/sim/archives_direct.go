@@ -100,7 +100,7 @@ func (c *connection) partLength() int {
 	length := 0
 	for i, e := range c.commands {
 		p := e.prepare()
-		if c.stop.Refusal(describe(p), c.w.now) != "" || !p.Write && (lowDisk || !p.MayBeLogged(r.Level())) {
+		if c.stop.Refusal(describe(p), c.w.now) != "" || !p.Write && (lowDisk || !p.MayBeLogged()) {
 			break
 		}
 		if p.Write {

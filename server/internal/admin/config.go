@@ -116,9 +116,6 @@ func (s *Service) configSet(c Conn, args [][]byte) {
 			wrong = s.checkScope(p, value)
 		case p.group != nil && s.lacks(p.group) == "":
 			replicated[p.group], wrong = p.group.Parse(value)
-			if wrong == "" {
-				wrong = s.lacksValue(p.group, replicated[p.group])
-			}
 		case p.set != nil:
 			apply, wrong = p.set(s, value)
 		case p.group != nil:

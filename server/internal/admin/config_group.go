@@ -65,15 +65,6 @@ func (s *Service) lacks(g *kv.GroupSetting) string {
 	return strings.TrimPrefix(release.TooNew(strings.ToUpper(g.Name), g.Level(), level), "ERR ")
 }
 
-// lacksValue is like lacks, for one value of a setting that the group has.
-func (s *Service) lacksValue(g *kv.GroupSetting, value int64) string {
-	text, level := g.Format(value), s.Router.View().Level
-	if needed := g.LevelOf([]byte(text)); needed > level {
-		return strings.TrimPrefix(release.TooNew(text, needed, level), "ERR ")
-	}
-	return ""
-}
-
 // applied returns a setting from the applied state of this member, or 0 at a shardmaster, which has no such settings.
 func (s *Service) applied(g *kv.GroupSetting) (value int64) {
 	if s.opts.Shardmaster() {

@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -62,7 +61,7 @@ func (b *batch) restForLowDisk() []command.Request {
 	rest := b.rest()
 	for i := range rest {
 		if req := &rest[i]; req.Grows && req.Encoded == nil {
-			req.Command.LowDisk = req.TakesLowDiskStamp(release.Floor)
+			req.Command.LowDisk = req.TakesLowDiskStamp()
 		}
 	}
 	return rest

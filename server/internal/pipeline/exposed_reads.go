@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"diskv/internal/redis/settle"
-	"diskv/internal/release"
 	"diskv/server/internal/command"
 )
 
@@ -76,7 +75,7 @@ func (b *batch) logExposed(write *command.Request) bool {
 		return true
 	}
 	for _, k := range r.keys[first:] {
-		if r.isExposed(k) && !b.reqs[k.place].MayBeLogged(release.Floor) {
+		if r.isExposed(k) && !b.reqs[k.place].MayBeLogged() {
 			return false
 		}
 	}

@@ -55,7 +55,7 @@ func (r *resolver) chooseRefusalTrial(req *command.Request) {
 	if !req.Grows || !f.refuses.Load() || !r.mayRefuseEarly(req) {
 		return
 	}
-	if mayPass := req.TakesLowDiskStamp(r.member.Router.View().Level); mayPass { // both shortages spare the same writes
+	if mayPass := req.TakesLowDiskStamp(); mayPass { // both shortages spare the same writes
 		req.Kind = f.kindOf(req)
 	}
 	req.Refusable = req.Kind == 0 || f.placeOf(req.Kind).Load() != req.Kind

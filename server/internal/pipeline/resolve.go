@@ -129,7 +129,7 @@ func (r *resolver) prepare(cmd *command.Command) string {
 	req.Command.NoTouch = r.session.State.NoTouch
 	if req.Grows {
 		_, low := r.member.Node.LowDisk()
-		req.Command.LowDisk = low && req.TakesLowDiskStamp(level)
+		req.Command.LowDisk = low && req.TakesLowDiskStamp()
 	}
 	if refusal == nil && req.Spec.MayPublish() {
 		r.stampAudience(req)

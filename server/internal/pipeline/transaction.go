@@ -99,7 +99,7 @@ func (e *executor) locateQueued(req *command.Request) route.Destination {
 
 // grows reports whether full memory refuses a queued command.
 func (p *Pipeline) grows(cmd *command.Command) bool {
-	return cmd.Spec.Flags&kv.DenyOOM != 0 && !cmd.Request.OnlyMoves(p.member.Router.View().Level)
+	return cmd.Spec.Flags&kv.DenyOOM != 0 && !cmd.Request.OnlyMoves()
 }
 
 // isFullFor reports whether this member knows that the store would refuse the growing commands of
