@@ -28,6 +28,24 @@ func (l *levels) mustRise() bool { return l.belowFloor() && !l.unwritten() }
 // awaitsLevel reports whether proposals must wait for the rise, or for the first entries of a new group.
 func (r *Replica) awaitsLevel() bool { return r.levels.belowFloor() || r.Founding() }
 
+// AwaitsRise reports whether this member follows a leader closely, and their group is below the floor. A leader of the previous
+// release serves at that level, but may not understand the commands that this member would forward.
+func (r *Replica) AwaitsRise() bool {
+	return r.levels.mustRise() && r.hasLeader && !r.leading && r.applyLag.prompt
+}
+
+// adaptElectionTimeout gives the core the election timeout of the group's level. A new leader may have to send an
+// entry of level 0.1 again, which can hold the largest value.
+func (r *Replica) adaptElectionTimeout() {
+	switch first := r.opts.FirstElectionTimeout; {
+	case first == 0:
+	case r.levels.group == release.Initial && !r.Founding():
+		r.core.SetElectionTimeout(first)
+	default:
+		r.core.SetElectionTimeout(r.opts.electionTimeout())
+	}
+}
+
 // floorSupporters returns the voters whose recent reports support the floor.
 func (r *Replica) floorSupporters() paxos.Members {
 	return r.Members().Voters.Where(func(id paxos.ReplicaID) bool {
@@ -71,7 +89,7 @@ func (e *OldReleaseError) Error() string {
 func (r *Replica) belowFloorWhy() string {
 	why := fmt.Sprintf("the group has feature level %v, and this release serves from %v on", r.levels.group, r.levels.floor)
 	switch leader := release.Level(r.reports.of[r.leader].Level); {
-	case r.core.Applied() < r.applyLag.leaderCommit:
+	case !r.applyLag.prompt:
 		return fmt.Sprintf("this member catches up from feature level %v: slot %d of %d", r.levels.group, r.core.Applied(), r.applyLag.leaderCommit)
 	case leader == r.levels.floor: // that release keeps a lower level for its upgrade delay
 		return why + ": run diskvctl upgrade finish"

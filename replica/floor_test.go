@@ -129,6 +129,7 @@ func TestAMemberBesideThePreviousReleaseAwaitsItsRise(t *testing.T) {
 	g.run(3 * time.Second)
 	_, why := early.r.Ready()
 	require.Contains(t, why, "run diskvctl upgrade finish")
+	require.True(t, early.r.AwaitsRise())
 
 	require.True(t, g.leader().r.FinishUpgrade())
 	g.run(3 * time.Second)

@@ -133,6 +133,7 @@ func (r *Replica) LimitLevel(l release.Level) { r.levels.limit = l }
 
 // tickLevels follows the members' reports, and raises the level when that is due.
 func (r *Replica) tickLevels() {
+	r.adaptElectionTimeout()
 	l := &r.levels
 	fresh := l.survey(r.now.Mono, r.others(), r.leading)
 	switch {

@@ -191,13 +191,6 @@ func (r *Replica) RoomByFlags() int64 {
 	return r.memory.roomByFlags(r.Members().Voters, &r.optionReports)
 }
 
-// MajorityRoom returns the largest state that some majority can hold, in bytes, or 0 if no member has a limit.
-func (r *Replica) MajorityRoom() int64 {
-	voters := r.Members().Voters
-	rooms := r.memory.appendRooms(make([]int64, 0, paxos.MaxReplicas), voters, r.memory.reported)
-	return limitOf(rooms, voters.Quorum(), math.MaxInt64, r.levels.group) // such a state outgrows every minority
-}
-
 // MemoryNeeded returns the --max-memory that a new member needs. With less it would lower the limit of
 // the group below its data or its cap.
 func (r *Replica) MemoryNeeded() int64 { return r.memory.needed(r.Members().Voters) }

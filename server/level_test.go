@@ -76,6 +76,26 @@ func TestAGroupBelowTheFloorRisesWithAMajorityAndServes(t *testing.T) {
 	})
 }
 
+func TestAMemberBelowTheFloorForwardsNothingToThePreviousRelease(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 3, forwarding, inproc.Supporting(release.First))
+		require.Equal(t, "+OK\r\n", g.nodes[g.leader()].ProposeFirstForm("SET", "k", "1"))
+		g.Upgrade(release.Floor)
+		early := (g.leader() + 1) % 3
+		g.stop(early)
+		g.Options[early].Replica.Level = release.Current
+		g.Run(early)
+		time.Sleep(3 * time.Second)
+
+		c := g.dial(early)
+		require.Regexp(t, "LOADING .* run diskvctl upgrade finish", c.do("GET k"))
+		g.dial(g.leader()).do("DISKV.UPGRADE FINISH")
+		g.AwaitReady()
+		require.Equal(t, `"1"`, c.do("GET k"))
+	})
+}
+
 // At level 0.1 only the process had that setting.
 func TestMaxmemoryOfAFileHoldsAfterTheRiseToTheFloor(t *testing.T) {
 	t.Parallel()

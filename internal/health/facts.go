@@ -240,7 +240,7 @@ func (r *reader) memory() Memory {
 	return Memory{
 		Used: r.number("used_memory"), Dataset: r.number("used_memory_dataset"), Limit: r.number("maxmemory"),
 		Scripts: r.number("used_memory_scripts"), Room: r.number("data_room"), Cap: r.number("data_cap"), Needed: r.number("member_max_memory_needed"),
-		Own:       max(r.number("member_max_memory"), r.number("member_max_memory_earlier")),
+		Own:       r.number("member_max_memory"),
 		OwnTooLow: r.flag("member_max_memory_too_low"),
 		Evicts:    r.text("maxmemory_policy") != "noeviction", Full: r.flag("memory_full"), PausedIndexes: r.number("search_indexes_paused"),
 		HeldReplies: r.number("mem_held_replies"), RepliesStuck: r.flag("held_replies_stuck"),

@@ -58,7 +58,6 @@ var ownFindings = [][2]string{
 	{"used_memory:10 maxmemory:10 maxmemory_policy:noeviction", "warning memory_nearly_full"},
 	{"used_memory:11 maxmemory:10 maxmemory_policy:allkeys-lru", ""},
 	{"member_max_memory:1000 maxmemory:900", "fault member_too_small"},
-	{"member_max_memory:1000 maxmemory:900 member_max_memory_earlier:2000", ""},
 	{onDisk + "member_max_memory:1000 maxmemory:10000 disk_free_bytes:900", ""},
 	{onDisk + "member_max_memory:900 maxmemory:10000 disk_free_bytes:900", "fault member_too_small"},
 	{"values_damage:checksum files_last_finding:checksum files_last_finding_time:1", "fault values_damaged"},

@@ -331,6 +331,8 @@ func (n *Node) Fail(err error) {
 			n.logger.Error("stopping: a value on disk is lost", "error", err)
 		case errors.Is(err, release.ErrOther):
 			n.logger.Error("stopping: this release is too old for the group", "error", err)
+		case errors.As(err, new(*replica.OldReleaseError)):
+			n.logger.Error("stopping: another member is too old for this release", "error", err)
 		case !errors.As(err, new(*LostDiskError)) && !errors.As(err, new(outgrown)) && !errors.As(err, new(misplaced)) && !errors.As(err, new(forked)):
 			n.logger.Error("stopping at once: nothing can be made durable any more", "error", err)
 		}

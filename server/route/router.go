@@ -208,6 +208,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	next.Level = max(r.Level(), release.Floor)
 	next.Stateless = r.HasLostDisk() && r.Applied() == 0
 	next.Copying = r.Receiving()
+	next.awaitsRise = r.AwaitsRise()
 	if m := r.Members(); m != old.Members {
 		rt.setMembers(&next, m)
 	}
@@ -251,7 +252,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	}
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
 		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients && next.Stateless == old.Stateless &&
-		next.Copying == old.Copying && next.ReplicatePublish == old.ReplicatePublish &&
+		next.Copying == old.Copying && next.awaitsRise == old.awaitsRise && next.ReplicatePublish == old.ReplicatePublish &&
 		next.Source == old.Source && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}

@@ -70,6 +70,7 @@ type View struct {
 	readdressed bool                        // see changedMembers
 	leaderless  time.Duration               // uptime at which this member lost its last leader
 	following   bool                        // another member is known to lead
+	awaitsRise  bool                        // see [replica.Replica.AwaitsRise]
 	shards      *[shard.Count]kv.ShardState // only in a sharded group
 	logged      *shard.Config               // Placed, as far as the group's own state tells
 	holdings    []holding                   // of other groups during a lasting move, the latest change last
@@ -185,6 +186,8 @@ func (v *View) leader() Destination {
 	switch {
 	case v.Leading:
 		return Destination{Here: true}
+	case v.awaitsRise:
+		return Destination{Refusal: "LOADING " + v.Why, Soon: true}
 	case v.following:
 		return Destination{Addr: v.LeaderAddr}
 	default:

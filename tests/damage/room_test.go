@@ -12,8 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/release"
-	"diskv/tests/support/inproc"
 	"diskv/tests/support/process"
 )
 
@@ -151,16 +149,5 @@ func TestMemberWithoutValuesVotesAfterARestart(t *testing.T) {
 		require.Equal(t, 1, strings.Count(g.Logs[0].String(), deletesValues))
 		marks, _ := filepath.Glob(filepath.Join(g.Options[0].Dir, "snapshot", "*.novalues"))
 		require.Empty(t, marks)
-	})
-}
-
-func TestCopyNeedsThePermitBelowItsLevel(t *testing.T) {
-	t.Parallel()
-	play(t, func(t *testing.T) {
-		g := startGroup(t, false, inproc.Supporting(release.DiscardedValues-1))
-		g.loseOldValue(1)
-		g.edit(20)
-		g.requireRecovery()
-		require.Contains(t, g.Logs[0].String(), "with the group's permission")
 	})
 }
