@@ -9,7 +9,6 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/shard"
 )
@@ -154,7 +153,7 @@ func (c *Client) call(what string, lane int, encoded []byte, id shard.ID) *call 
 // group can answer.
 func (c *Client) anyShard() shard.ID {
 	for i := range c.routes.of {
-		if atomicptr.Load(&c.routes.of[i]) != nil {
+		if c.routes.of[i].Load() != nil {
 			return shard.ID(i)
 		}
 	}

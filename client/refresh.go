@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/anysort"
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 )
 
@@ -31,7 +30,7 @@ type refresher struct {
 	net    *network
 	routes *routes
 	kick   chan struct{} // capacity 1
-	about  atomicptr.To[group]
+	about  atomic.Pointer[group]
 
 	turn int // rotates the first member to ask; belongs to the goroutine
 }
@@ -40,7 +39,7 @@ type refresher struct {
 // best, so the refresher asks them first. g may be nil.
 func (l *refresher) learn(g *group) {
 	if g != nil {
-		atomicptr.Store(&l.about, g)
+		l.about.Store(g)
 	}
 	select {
 	case l.kick <- struct{}{}:
@@ -81,7 +80,7 @@ func (l *refresher) describe(ctx context.Context) error {
 // none of them knows a group that serves.
 func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 	var ask []string
-	if g := atomicptr.Swap(&l.about, nil); g != nil {
+	if g := l.about.Swap(nil); g != nil {
 		ask = rotated(g.members, l.turn)
 	}
 	for _, addr := range rotated(l.addresses(), l.turn) {
@@ -128,7 +127,7 @@ func (l *refresher) refresh(ctx context.Context, each time.Duration) error {
 // addresses returns the given addresses in their order, and then the other members.
 func (l *refresher) addresses() []string {
 	others := slices.DeleteFunc(l.routes.members(), l.net.trust.isGiven)
-	anysort.Values(others)
+	slices.Sort(others)
 	return slices.Concat(l.net.trust.given, slices.Compact(others))
 }
 

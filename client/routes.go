@@ -13,7 +13,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/shard"
@@ -22,7 +21,7 @@ import (
 // routes maps each shard to the group that presumably serves it. A stale route
 // corrects itself: the wrong member answers with a redirect.
 type routes struct {
-	of [shard.Count]atomicptr.To[group]
+	of [shard.Count]atomic.Pointer[group]
 	// moving holds the time until which a shard counts as migrating, in ms
 	// since start.
 	moving [shard.Count]atomic.Int64
@@ -33,7 +32,7 @@ type routes struct {
 }
 
 // group returns the group of a shard, or nil.
-func (r *routes) group(id shard.ID) *group { return atomicptr.Load(&r.of[id]) }
+func (r *routes) group(id shard.ID) *group { return r.of[id].Load() }
 
 // movingFor is the time for which a shard counts as migrating after the last
 // sign of it. It is slightly longer than a member delays commands for an
@@ -67,7 +66,7 @@ func (r *routes) lane(id shard.ID, usual int) int {
 // is in another group than the known one, because the client then needs new
 // routes.
 func (r *routes) moved(id shard.ID, addr string) (news bool) {
-	if g := atomicptr.Load(&r.of[id]); g != nil && g.lead(addr) {
+	if g := r.of[id].Load(); g != nil && g.lead(addr) {
 		return false
 	}
 	r.setMoving(id, true)
@@ -75,13 +74,13 @@ func (r *routes) moved(id shard.ID, addr string) (news bool) {
 	defer r.mu.Unlock()
 	for _, g := range r.groups {
 		if g.lead(addr) {
-			atomicptr.Store(&r.of[id], g)
+			r.of[id].Store(g)
 			return true
 		}
 	}
 	g := newGroup([]string{addr})
 	r.groups = append(r.groups, g)
-	atomicptr.Store(&r.of[id], g)
+	r.of[id].Store(g)
 	return true
 }
 
@@ -137,13 +136,13 @@ func (r *routes) install(ranges []slotRange, from string) {
 			groups = append(groups, g)
 		}
 		for i := int(sr.first); i <= int(sr.last); i++ {
-			if old := atomicptr.Swap(&r.of[i], g); old != nil && old != g {
+			if old := r.of[i].Swap(g); old != nil && old != g {
 				r.setMoving(shard.ID(i), true)
 			}
 		}
 	}
 	for i := range r.of {
-		if g := atomicptr.Load(&r.of[i]); g != nil && !slices.Contains(groups, g) {
+		if g := r.of[i].Load(); g != nil && !slices.Contains(groups, g) {
 			groups = append(groups, g)
 		}
 	}
@@ -246,7 +245,7 @@ func (r *routes) describe() []Group {
 	place := make(map[*group]int)
 	var last *group
 	for i := range r.of {
-		g := atomicptr.Load(&r.of[i])
+		g := r.of[i].Load()
 		if g == nil {
 			last = nil
 			continue

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/sys/throttle"
 	"diskv/internal/sys/vfs"
@@ -67,9 +66,9 @@ type Dir struct {
 	libraries   droppedLibraries
 	newest      newestSnapshot
 	values      *valueFiles
-	receiving   receiving                            // see WriteSnapshot
-	received    atomicptr.To[replica.LoadedSnapshot] // the state in a verified snapshot, until its load
-	stateMemory atomic.Int64                         // see NoteMemory
+	receiving   receiving                              // see WriteSnapshot
+	received    atomic.Pointer[replica.LoadedSnapshot] // the state in a verified snapshot, until its load
+	stateMemory atomic.Int64                           // see NoteMemory
 	activity    throttle.Activity
 }
 

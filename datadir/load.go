@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/kv"
@@ -83,7 +82,7 @@ func (d *Dir) load(later postponed) (*replica.Replica, *wal.Log, error) {
 }
 
 func (d *Dir) loadReplica(later postponed) (*replica.Replica, *wal.Log, error) {
-	atomicptr.Store(&d.newest.file, nil) // that of an earlier attempt may be in quarantine
+	d.newest.file.Store(nil) // that of an earlier attempt may be in quarantine
 	for _, dir := range []string{d.snapshotPath(), d.quarantinePath()} {
 		if err := vfs.MkdirAll(d.fs, dir); err != nil {
 			return nil, nil, fmt.Errorf("data directory: %w", err)

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"diskv/datadir/internal/transfer"
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/iolock"
 	"diskv/kv"
 	"diskv/paxos"
@@ -163,7 +162,7 @@ func (d *Dir) finishReceiving() (*replica.SnapshotHeader, error) {
 		return nil, fmt.Errorf("%s belongs to another group", info.Path)
 	}
 	d.noteSnapshot(info, rc.file.Files())
-	atomicptr.Store(&d.received, rc.loaded)
+	d.received.Store(rc.loaded)
 	rc.loaded = nil
 	return new(ReplicaHeader(info.Header)), nil
 }
@@ -171,7 +170,7 @@ func (d *Dir) finishReceiving() (*replica.SnapshotHeader, error) {
 // LoadSnapshot returns the state in a received snapshot.
 func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
 	defer d.values.Settle() // the former state is dropped, and its last snapshot has ended
-	loaded := atomicptr.Swap(&d.received, nil)
+	loaded := d.received.Swap(nil)
 	if loaded != nil && loaded.Header.Slot == slot {
 		return loaded, nil
 	}
@@ -181,7 +180,7 @@ func (d *Dir) LoadSnapshot(slot paxos.Slot) (*replica.LoadedSnapshot, error) {
 }
 
 // SkipLoad frees the state of a received snapshot that the replica does not need. It does not wait.
-func (d *Dir) SkipLoad() { discardState(atomicptr.Swap(&d.received, nil)) }
+func (d *Dir) SkipLoad() { discardState(d.received.Swap(nil)) }
 
 // discardState lets go of the value files of a state that nobody has used. The state may be nil.
 func discardState(loaded *replica.LoadedSnapshot) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/kv"
@@ -84,8 +83,8 @@ func TestReceivedSnapshotIsReadOnceIfTheMemoryAllows(t *testing.T) {
 		require.Nil(t, d.receiving.file)
 
 		require.NotNil(t, send(t, d, info.Size))
-		require.NotNil(t, atomicptr.Load(&d.received))
+		require.NotNil(t, d.received.Load())
 		d.SkipLoad()
-		require.Nil(t, atomicptr.Load(&d.received))
+		require.Nil(t, d.received.Load())
 	})
 }

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"sync/atomic"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/iolock"
 	"diskv/internal/sys/quarantine"
 	"diskv/internal/sys/vfs"
@@ -16,7 +16,7 @@ import (
 type smallFile struct {
 	path    string
 	writing iolock.Mutex
-	content atomicptr.To[[]byte] // nil: there is no such file, or a write is under way or has failed
+	content atomic.Pointer[[]byte] // nil: there is no such file, or a write is under way or has failed
 }
 
 // smallFiles are the small files that a start reads.
@@ -54,7 +54,7 @@ func (d *Dir) RestoreSmallFiles(found *Damage) error {
 // adopt takes the present content of the file as the right one.
 func (f *smallFile) adopt(fsys vfs.FS) {
 	if content, err := vfs.ReadFile(fsys, f.path); err == nil {
-		atomicptr.Store(&f.content, &content)
+		f.content.Store(&content)
 	}
 }
 
@@ -62,17 +62,17 @@ func (f *smallFile) adopt(fsys vfs.FS) {
 func (f *smallFile) write(fsys vfs.FS, content []byte) error {
 	f.writing.Lock()
 	defer f.writing.Unlock()
-	atomicptr.Store(&f.content, nil)
+	f.content.Store(nil)
 	if err := vfs.WriteFile(fsys, f.path, content); err != nil {
 		return err
 	}
-	atomicptr.Store(&f.content, new(bytes.Clone(content)))
+	f.content.Store(new(bytes.Clone(content)))
 	return nil
 }
 
 // check compares the file with its content. It takes no lock, so a slow read delays no write.
 func (f *smallFile) check(fsys vfs.FS) error {
-	want := atomicptr.Load(&f.content)
+	want := f.content.Load()
 	if want == nil {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (f *smallFile) check(fsys vfs.FS) error {
 		got, err = vfs.ReadFile(fsys, f.path)
 	}
 	switch {
-	case atomicptr.Load(&f.content) != want: // a write has overtaken the read
+	case f.content.Load() != want: // a write has overtaken the read
 		return nil
 	case err == nil && !bytes.Equal(got, *want):
 		return &Damage{File: f.path, Reason: "the file was changed or replaced"}
@@ -99,5 +99,5 @@ func (f *smallFile) restore(fsys vfs.FS, aside string) error {
 		return err
 	}
 	keepCopy(fsys, f.path, filepath.Join(aside, filepath.Base(f.path)))
-	return vfs.WriteFile(fsys, f.path, *atomicptr.Load(&f.content))
+	return vfs.WriteFile(fsys, f.path, *f.content.Load())
 }

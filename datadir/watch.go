@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"diskv/datadir/internal/valuefile"
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/sys/dirnames"
 	"diskv/internal/sys/vfs"
@@ -61,9 +60,9 @@ func DamageOf(err error) *Damage {
 
 // newestSnapshot is the snapshot with which a restart must begin.
 type newestSnapshot struct {
-	file     atomicptr.To[snapshotFile] // nil: none
-	arriving atomic.Bool                // a received file may be replacing one of the same slot
-	saving   atomic.Bool                // a new file may have its name, and not be noted yet
+	file     atomic.Pointer[snapshotFile] // nil: none
+	arriving atomic.Bool                  // a received file may be replacing one of the same slot
+	saving   atomic.Bool                  // a new file may have its name, and not be noted yet
 }
 
 type snapshotFile struct {
@@ -76,11 +75,11 @@ func (n *newestSnapshot) note(fsys vfs.FS, info snapshot.Info) {
 	file := &snapshotFile{Info: info}
 	file.written, _ = fsys.Stat(info.Path) // the next check meets the error again
 	for {
-		old := atomicptr.Load(&n.file)
+		old := n.file.Load()
 		if old != nil && old.Header.Slot > info.Header.Slot {
 			return
 		}
-		if atomicptr.CompareAndSwap(&n.file, old, file) {
+		if n.file.CompareAndSwap(old, file) {
 			return
 		}
 	}
@@ -88,11 +87,11 @@ func (n *newestSnapshot) note(fsys vfs.FS, info snapshot.Info) {
 
 // check returns the error of a test of the newest snapshot, unless another one has taken its place meanwhile.
 func (n *newestSnapshot) check(test func(*snapshotFile) error) error {
-	file := atomicptr.Load(&n.file)
+	file := n.file.Load()
 	if file == nil {
 		return nil
 	}
-	if err := test(file); err != nil && !n.arriving.Load() && atomicptr.Load(&n.file) == file {
+	if err := test(file); err != nil && !n.arriving.Load() && n.file.Load() == file {
 		return err
 	}
 	return nil
@@ -176,7 +175,7 @@ func (w *Watch) checkNoNewerSnapshot() error {
 	if err != nil || len(slots) == 0 || newest.saving.Load() || newest.arriving.Load() {
 		return err
 	}
-	if own := atomicptr.Load(&newest.file); own != nil && own.Header.Slot >= slices.Max(slots) {
+	if own := newest.file.Load(); own != nil && own.Header.Slot >= slices.Max(slots) {
 		return nil
 	}
 	return fmt.Errorf("the next start would load %s, which is not this member's newest snapshot: move it out of the data directory",
@@ -198,7 +197,7 @@ func worst(errs []error) error {
 // Bytes returns about the number of bytes that a scrub reads.
 func (w *Watch) Bytes() int64 {
 	bytes := w.log.Bytes() + w.dir.values.Status().Bytes
-	if s := atomicptr.Load(&w.dir.newest.file); s != nil {
+	if s := w.dir.newest.file.Load(); s != nil {
 		bytes += s.Size
 	}
 	return bytes

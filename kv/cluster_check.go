@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/kv/internal/command"
 	"diskv/shard"
 )
@@ -72,7 +72,7 @@ func (s *Store) Misfits() (all []Misfit) {
 	if m := &s.stats.clusterCheck; m.databaseCalls > 0 {
 		all = append(all, Misfit{Command: "select", Reason: command.OtherDatabase, Calls: m.databaseCalls, Last: m.databaseLast, Example: []string{strconv.Itoa(int(m.database))}})
 	}
-	anysort.Func(all, func(a, b Misfit) int {
+	slices.SortFunc(all, func(a, b Misfit) int {
 		return cmp.Or(cmp.Compare(a.Command, b.Command), cmp.Compare(a.Reason, b.Reason))
 	})
 	return all

@@ -8,9 +8,10 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"maps"
+	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/record"
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
@@ -136,7 +137,7 @@ var protocolSamples = map[string]string{
 	"false":    "#f\r\n",
 }
 
-var errNoSample = "ERR unknown type: use one of " + strings.Join(anysort.Keys(protocolSamples), ", ")
+var errNoSample = "ERR unknown type: use one of " + strings.Join(slices.Sorted(maps.Keys(protocolSamples)), ", ")
 
 // AppendProtocolSample appends the reply of DEBUG PROTOCOL for a type of RESP3.
 func AppendProtocolSample(dst, name []byte) []byte {

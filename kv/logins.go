@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/quoted"
 	"diskv/internal/redis/acl"
 	"diskv/internal/release"
@@ -54,7 +53,7 @@ func (l Logins) ChangesSince(earlier Logins) (all []UserChange) {
 			all = append(all, UserChange{old.Name, "deleted"})
 		}
 	}
-	anysort.Func(all, func(a, b UserChange) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b UserChange) int { return strings.Compare(a.Name, b.Name) })
 	return all
 }
 

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"iter"
+	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -315,7 +315,7 @@ func (t *tracer) unchanged(net *keyspace.Net, with, without keyspace.Act) (added
 			added = append(added, keyspace.NetChange{DB: k.db, Key: key, Before: it, After: it})
 		}
 	}
-	anysort.Func(added, func(a, b keyspace.NetChange) int { return cmp.Or(cmp.Compare(a.DB, b.DB), bytes.Compare(a.Key, b.Key)) })
+	slices.SortFunc(added, func(a, b keyspace.NetChange) int { return cmp.Or(cmp.Compare(a.DB, b.DB), bytes.Compare(a.Key, b.Key)) })
 	return added
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/data/seq"
 	"diskv/internal/data/stream"
 	"diskv/kv/internal/command"
@@ -129,7 +128,7 @@ func (v *Collection) only(entries []seq.Entry) *Collection {
 		for _, row := range stream.HeadAndGroups(&v.entries) {
 			entries = append(entries, row)
 		}
-		anysort.Func(entries, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
+		slices.SortFunc(entries, func(a, b seq.Entry) int { return bytes.Compare(a.Key, b.Key) })
 		entries = slices.CompactFunc(entries, func(a, b seq.Entry) bool { return bytes.Equal(a.Key, b.Key) })
 	}
 	empty := seq.Seq{Form: v.entries.Form}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -159,7 +158,7 @@ func (rs *reports) byFreeDisk(now time.Duration, voters paxos.Members) (heard []
 			heard = append(heard, id)
 		}
 	}
-	anysort.Func(heard, func(a, b paxos.ReplicaID) int { return cmp.Or(cmp.Compare(space(b), space(a)), cmp.Compare(a, b)) })
+	slices.SortFunc(heard, func(a, b paxos.ReplicaID) int { return cmp.Or(cmp.Compare(space(b), space(a)), cmp.Compare(a, b)) })
 	return heard
 }
 

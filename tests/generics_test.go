@@ -18,15 +18,13 @@ import (
 //	instead of                                         write
 //	methods on a generic type                          generic functions, as for lua.pool
 //	a field of type btree.BTreeG                       an ordered.Tree, and ordered.Of(tree).Get(key)
-//	a field of type atomic.Pointer                     an atomicptr.To, and atomicptr.Load(&field)
 //	a sync.Map in a struct that many packages reach    a map and a mutex
-//	a sort of package slices, where speed is no issue  one of internal/anysort, which all types share
 //
 // A small function for errors or reports with hundreds of callers also compiles faster with go:noinline. So does a large table,
 // if a function returns it and the constructors of its entries have that directive.
 
 // libraryGenerics are the generic types of libraries that have many methods, or many uses.
-var libraryGenerics = []string{"atomic.Pointer", "btree.BTreeG", "btree.FreeListG"}
+var libraryGenerics = []string{"btree.BTreeG", "btree.FreeListG"}
 
 // cheapGenerics have few methods, and few packages reach them.
 var cheapGenerics = []string{"inspect.List", "json.change", "monitor.cached"}
@@ -41,7 +39,7 @@ func TestNoTypeCarriesGenericMethodsToItsImporters(t *testing.T) {
 			files = append(files, f)
 		}
 	}
-	require.Empty(t, carriedGenerics(files), "give the generic type functions instead of methods, or see internal/ordered and internal/atomicptr")
+	require.Empty(t, carriedGenerics(files), "give the generic type functions instead of methods, or see internal/ordered")
 }
 
 func TestCarriedGenericsAreFound(t *testing.T) {

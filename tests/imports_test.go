@@ -24,7 +24,7 @@ var floors = []string{"internal/data", "internal/redis", "internal/state", "inte
 
 // ground is below all floors. Every package may import it.
 var ground = []string{
-	"internal/anysort", "internal/atomicptr", "internal/bytesize", "internal/coroutine", "internal/ordered", "internal/quoted",
+	"internal/bytesize", "internal/coroutine", "internal/ordered", "internal/quoted",
 	"internal/record", "internal/release", "internal/wire",
 }
 

@@ -34,7 +34,7 @@ var excused = map[string][]string{
 // import: the clock is covered apart, since durations are welcome.
 var impure = []string{
 	"crypto/rand", "io/ioutil", "log", "math/rand", "net", "os", "runtime", "sync", "syscall", "unsafe",
-	"context", "testing", "golang.org/x/sys", module + "/internal/atomicptr",
+	"context", "testing", "golang.org/x/sys",
 }
 
 // clock are the functions of package time that read the clock or wait for it.

@@ -2,6 +2,7 @@ package tests
 
 import (
 	"go/ast"
+	"maps"
 	"os"
 	"path"
 	"slices"
@@ -10,8 +11,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"diskv/internal/anysort"
 )
 
 const toolchainFile = "testdata/toolchain.txt"
@@ -28,7 +27,7 @@ func TestLibraryResultsArePinned(t *testing.T) {
 		digest, names, _ := strings.Cut(strings.TrimSpace(line), " ")
 		pinned[names] = digest
 	}
-	for _, names := range anysort.Keys(sampled) {
+	for _, names := range slices.Sorted(maps.Keys(sampled)) {
 		switch digest := digestOf(sampled[names]); pinned[names] {
 		case digest:
 		case "":
@@ -55,7 +54,7 @@ var unsampled = slices.Concat(
 )
 
 func TestLoggedCodeUsesOnlySampledFunctions(t *testing.T) {
-	known := slices.Concat(unsampled, strings.Fields(strings.Join(anysort.Keys(sampled), " ")))
+	known := slices.Concat(unsampled, strings.Fields(strings.Join(slices.Sorted(maps.Keys(sampled)), " ")))
 	seen := map[string]bool{}
 	for file, f := range loggedFiles(t) {
 		for _, name := range libraryNames(t, f) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -9,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"diskv/cmd/internal/cli"
-	"diskv/internal/anysort"
 	"diskv/internal/state/settingdef"
 	"diskv/internal/sys/conf"
 	"diskv/internal/sys/input"
@@ -129,7 +129,7 @@ func (f *configFile) given(flag string) bool { return f.flags.Changed(flag) || f
 
 func (o *serveOptions) setFlags(f *configFile) error {
 	var problems conf.Problems
-	for _, name := range anysort.Keys(f.last) {
+	for _, name := range slices.Sorted(maps.Keys(f.last)) {
 		d, flag := f.last[name], f.flags.Lookup(name)
 		if flag == nil || flag.Changed {
 			continue

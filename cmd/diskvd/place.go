@@ -13,7 +13,6 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
-	"diskv/internal/anysort"
 	"diskv/paxos"
 	"diskv/server"
 	"diskv/server/join"
@@ -112,7 +111,7 @@ func (o *serveOptions) warnOfAddresses(given, resumed *server.Options) {
 		o.warnings.add("this member also tries the addresses of --peers, which the group does not know: " +
 			"run diskvctl member move at the leader for each member that has moved; then " + byJoin)
 		return
-	case len(given.Peers) > 0 && !slices.Equal(anysort.Copy(given.Peers), anysort.Copy(members)):
+	case len(given.Peers) > 0 && !slices.Equal(slices.Sorted(slices.Values(given.Peers)), slices.Sorted(slices.Values(members))):
 		o.warnings.add("the members have changed, so --peers is out of date: " + byJoin)
 	}
 	if known != "" && known != own && (given.Advertise != "" || !reaches(known, own)) {

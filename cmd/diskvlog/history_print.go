@@ -16,7 +16,6 @@ import (
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
 	"diskv/datadir/inspect"
-	"diskv/internal/anysort"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
@@ -118,7 +117,7 @@ func (p *changePrinter) printLast(ctx context.Context, out io.Writer, groups []*
 		all = append(all, later...)
 	}
 	if len(groups) > 1 {
-		anysort.Stable(all, func(a, b printedWrite) int { return a.at.Compare(b.at) })
+		slices.SortStableFunc(all, func(a, b printedWrite) int { return a.at.Compare(b.at) })
 	}
 	for _, w := range newest(all) {
 		if _, err := out.Write(w.text); err != nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/paxos"
 )
@@ -89,7 +88,7 @@ func (h *History) checkLog(after, through paxos.Slot) error {
 	if len(h.heads) > 0 {
 		known = append(known, gap{h.heads[0].Slot + 1, h.heads[0].Slot})
 	}
-	anysort.Func(known, func(a, b gap) int { return cmp.Compare(a.first, b.first) })
+	slices.SortFunc(known, func(a, b gap) int { return cmp.Compare(a.first, b.first) })
 	for _, g := range known {
 		if after < through && g.first > after+1 {
 			return &Incomplete{h.Location(), fmt.Sprintf("the segments of slots %d to %d are missing", after+1, g.first-1),

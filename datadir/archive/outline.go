@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/internal/sys/blob"
 	"diskv/paxos"
@@ -225,6 +224,6 @@ func (h *History) widen(ctx context.Context) error {
 	}
 	h.from = 0
 	h.Segments = append(earlier, h.Segments...)
-	anysort.Stable(h.Segments, func(a, b Object) int { return cmp.Compare(a.First.Slot, b.First.Slot) })
+	slices.SortStableFunc(h.Segments, func(a, b Object) int { return cmp.Compare(a.First.Slot, b.First.Slot) })
 	return nil
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/blob"
 	"diskv/paxos"
 )
@@ -137,7 +136,7 @@ func TestOldSegmentsCostNothing(t *testing.T) {
 			store.old = append(store.old, r.id.key(Object{Last: p}.name()))
 		}
 	}
-	store.old = anysort.Copy(store.old)
+	store.old = slices.Sorted(slices.Values(store.old))
 	w := r.writer(leading)
 	w.o.Store, w.o.Retention, w.backlog.archived = store, 7*24*time.Hour, slots
 	require.NoError(t, w.tend(t.Context()))

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -46,7 +45,7 @@ func (d sparseDates) all() (dates []time.Time) {
 // between two backups. The own clock can only make the result earlier.
 func retainedSince(dates []time.Time, newest time.Time, retention time.Duration) time.Time {
 	since := newest.Add(-retention)
-	anysort.Func(dates, time.Time.Compare)
+	slices.SortFunc(dates, time.Time.Compare)
 	var longest time.Duration
 	for i := 1; i < len(dates) && !dates[i].After(newest); i++ {
 		if dates[i].After(since) {

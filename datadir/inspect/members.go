@@ -2,10 +2,11 @@ package inspect
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"diskv/datadir"
-	"diskv/internal/anysort"
 	"diskv/paxos"
 )
 
@@ -81,7 +82,7 @@ func (cs changes) take(e *paxos.Entry) {
 
 // follow returns the membership at a slot. m is that of a snapshot, and nil before the first change.
 func (cs changes) follow(m *paxos.Membership, upTo paxos.Slot) *paxos.Membership {
-	for _, slot := range anysort.Keys(cs) {
+	for _, slot := range slices.Sorted(maps.Keys(cs)) {
 		if slot <= upTo {
 			m = datadir.AfterChange(m, cs[slot]) // the number excludes those within the snapshot
 		}

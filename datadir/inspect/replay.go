@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/internal/sys/vfs"
 	"diskv/paxos"
@@ -146,7 +145,7 @@ func (d *Directory) bases(to Target) (all []snapshot.Info, broken, err error) {
 			all = append(all, info)
 		}
 	}
-	anysort.Stable(all, func(a, b snapshot.Info) int { return cmp.Compare(b.Header.Slot, a.Header.Slot) })
+	slices.SortStableFunc(all, func(a, b snapshot.Info) int { return cmp.Compare(b.Header.Slot, a.Header.Slot) })
 	return append(all, snapshot.Info{}), broken, nil
 }
 

@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"math/bits"
+	"slices"
 	"strings"
 	"time"
-
-	"diskv/internal/anysort"
 )
 
 // Stats summarises the load that produced a log.
@@ -150,7 +149,7 @@ func (t *tally) top(n int) []Counted {
 	for name, count := range t.counts {
 		out = append(out, Counted{Name: d.text([]byte(name)), Count: count})
 	}
-	anysort.Func(out, func(a, b Counted) int {
+	slices.SortFunc(out, func(a, b Counted) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), strings.Compare(string(a.Name.bytes), string(b.Name.bytes)))
 	})
 	return out[:min(n, len(out))]

@@ -9,7 +9,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"diskv/internal/anysort"
 	"diskv/internal/bytesize"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
@@ -99,7 +98,7 @@ func (j *judge) deletions() {
 		}
 	}
 	slices.Reverse(best)
-	anysort.Stable(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(best, func(a, b witness) int { return b.Time.Compare(a.Time) })
 	for _, w := range best {
 		next, command := w.remedy()
 		if w.User == "" && command != "" {

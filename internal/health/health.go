@@ -10,9 +10,8 @@ package health
 
 import (
 	"cmp"
+	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // Severity says who has to react to a finding.
@@ -121,7 +120,7 @@ func JudgeAlone(m *Member) []*Finding {
 }
 
 func byUrgency(all []*Finding) []*Finding {
-	anysort.Stable(all, func(a, b *Finding) int {
+	slices.SortStableFunc(all, func(a, b *Finding) int {
 		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(b.Condition, a.Condition))
 	})
 	return all

@@ -3,12 +3,12 @@ package health
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/bytesize"
 	"diskv/internal/state/cold"
 )
@@ -124,7 +124,7 @@ func (j *judge) permits() {
 		return
 	}
 	waiting := j.Leader.Facts.Progress.AwaitsPermit
-	for _, id := range anysort.Keys(waiting) {
+	for _, id := range slices.Sorted(maps.Keys(waiting)) {
 		holderID, err := strconv.Atoi(waiting[id])
 		if err != nil {
 			continue
@@ -150,7 +150,7 @@ func (j *judge) permits() {
 // laggards explains the members of which a leader complains, unless they know the cause themselves.
 func (j *judge) laggards(leader *Member) {
 	p := &leader.Facts.Progress
-	for _, id := range anysort.Keys(p.CopyProblems) {
+	for _, id := range slices.Sorted(maps.Keys(p.CopyProblems)) {
 		m := j.member(id)
 		if m.obstructed() || j.damageBlocksCopies() {
 			continue
@@ -162,7 +162,7 @@ func (j *judge) laggards(leader *Member) {
 			f.Detail = keys
 		}
 	}
-	for _, id := range anysort.Keys(p.Behind) {
+	for _, id := range slices.Sorted(maps.Keys(p.Behind)) {
 		if m := j.member(id); !m.obstructed() && p.CopyProblems[id] == "" && m.counts() && m.State != Down {
 			lag := "is more than 10 seconds behind"
 			next := "Wait while its lag shrinks. Otherwise check its free disk space, its CPU and its network. "

@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
-
-	"diskv/internal/atomicptr"
 )
 
 const (
@@ -30,7 +28,7 @@ type Conn struct {
 
 	spoke    atomic.Bool
 	admitted atomic.Bool
-	turn     atomicptr.To[time.Timer] // ends the latest turn
+	turn     atomic.Pointer[time.Timer] // ends the latest turn
 	closing  sync.Once
 	closed   chan struct{}
 
@@ -74,7 +72,7 @@ func (c *Conn) awaitTurn() bool {
 	if !c.take(c.lobby.turns) {
 		return false
 	}
-	atomicptr.Store(&c.turn, time.AfterFunc(turnTime, func() { <-c.lobby.turns }))
+	c.turn.Store(time.AfterFunc(turnTime, func() { <-c.lobby.turns }))
 	return true
 }
 
@@ -89,7 +87,7 @@ func (c *Conn) take(semaphore chan<- struct{}) bool {
 
 // EndTurn lets the next connection compute at once. Call it before a long wait.
 func (c *Conn) EndTurn() {
-	timer := atomicptr.Swap(&c.turn, nil)
+	timer := c.turn.Swap(nil)
 	if timer == nil {
 		return
 	}

@@ -3,9 +3,8 @@ package monitor
 import (
 	"cmp"
 	"net"
+	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // Clients is the part of the server that knows users and connections.
@@ -67,7 +66,7 @@ func largest(all map[Origin]Usage) []program {
 	for origin, usage := range all {
 		out = append(out, program{origin, usage})
 	}
-	anysort.Func(out, func(a, b program) int {
+	slices.SortFunc(out, func(a, b program) int {
 		return cmp.Or(cmp.Compare(b.Connections, a.Connections), strings.Compare(a.Host, b.Host),
 			strings.Compare(a.User, b.User), strings.Compare(a.Name, b.Name), strings.Compare(a.Library, b.Library))
 	})

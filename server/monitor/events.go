@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // groupEvent is an event on the page.
@@ -31,7 +29,7 @@ func (c *cluster) addEvents(earlier journals) {
 			c.journals[m.Address] = events
 			all = append(all, events...)
 		}
-		anysort.Stable(all, func(a, b event) int { return cmp.Compare(a.Time, b.Time) })
+		slices.SortStableFunc(all, func(a, b event) int { return cmp.Compare(a.Time, b.Time) })
 		previous := make(map[string]string) // text by topic
 		for _, e := range all {
 			if previous[e.Topic] != e.Text {
@@ -40,7 +38,7 @@ func (c *cluster) addEvents(earlier journals) {
 			previous[e.Topic] = e.Text
 		}
 	}
-	anysort.Stable(c.Events, func(a, b groupEvent) int { return cmp.Compare(a.Time, b.Time) })
+	slices.SortStableFunc(c.Events, func(a, b groupEvent) int { return cmp.Compare(a.Time, b.Time) })
 	slices.Reverse(c.Events)
 	c.Events = c.Events[:min(len(c.Events), eventsKept)]
 }

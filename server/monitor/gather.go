@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/health"
 	"diskv/paxos"
 )
@@ -173,7 +172,7 @@ func (s *survey) config() *reportConfig {
 	if newest == nil {
 		return nil
 	}
-	for _, addr := range anysort.Keys(s.answers) {
+	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
 		if r := s.answers[addr].report; r != nil && r.Group == shardmasters && r.Config != nil &&
 			(r.Config.Number > newest.Number || r.Config.Number == newest.Number && r.Ready) {
 			newest = r.Config
@@ -205,7 +204,7 @@ func (s *survey) groups() (out []roster) {
 			}
 		}
 	}
-	for _, id := range anysort.Keys(all) {
+	for _, id := range slices.Sorted(maps.Keys(all)) {
 		if g := s.rosterOf(all[id]); len(g.members) > 0 {
 			out = append(out, g)
 		}
@@ -234,7 +233,7 @@ func (s *survey) rosterOf(g reportGroup) roster {
 		members.Own = s.own.standing()
 		members.Cluster = s.own.Cluster
 	}
-	for _, addr := range anysort.Keys(s.answers) {
+	for _, addr := range slices.Sorted(maps.Keys(s.answers)) {
 		if r := s.answers[addr].report; r != nil && (r.Config == nil) == (s.own.Config == nil) {
 			members.Take(addr, r.standing())
 		}

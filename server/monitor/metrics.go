@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/oncall"
@@ -63,11 +62,11 @@ type CommandStats struct {
 	forwarded atomic.Uint64 // executed commands that another member has counted too
 
 	// Counts inside transactions and scripts, since the last reset.
-	inner, innerFailed, innerRejected atomic.Uint64           // inner has those without a time
-	innerTime                         atomicptr.To[histogram] // nil: none
-	steps                             atomic.Uint64           // executions on behalf of another command, since the last reset
+	inner, innerFailed, innerRejected atomic.Uint64             // inner has those without a time
+	innerTime                         atomic.Pointer[histogram] // nil: none
+	steps                             atomic.Uint64             // executions on behalf of another command, since the last reset
 
-	zero atomicptr.To[CommandReading] // INFO subtracts these counts
+	zero atomic.Pointer[CommandReading] // INFO subtracts these counts
 }
 
 // NewMetrics returns the counters for a table of commands. A sync that takes longer than
@@ -147,10 +146,10 @@ func (s *CommandStats) TimedInside(took time.Duration, failed bool) {
 	if s == nil {
 		return
 	}
-	h := atomicptr.Load(&s.innerTime)
+	h := s.innerTime.Load()
 	if h == nil {
 		h = new(histogram)
-		atomicptr.Store(&s.innerTime, h)
+		s.innerTime.Store(h)
 	}
 	h.observeTime(took)
 	if failed {
@@ -193,7 +192,7 @@ func (s *CommandStats) read() CommandReading {
 
 // untried reports whether the command has no call or refusal that [Metrics.Used] could show.
 func (s *CommandStats) untried() bool {
-	return s.latency.empty() && s.rejected.Load()|s.inner.Load()|s.innerRejected.Load() == 0 && atomicptr.Load(&s.innerTime) == nil
+	return s.latency.empty() && s.rejected.Load()|s.inner.Load()|s.innerRejected.Load() == 0 && s.innerTime.Load() == nil
 }
 
 // Reset makes Used count from zero. The counters of Prometheus continue.
@@ -201,9 +200,9 @@ func (m *Metrics) Reset() {
 	m.SourceBytes.Store(0)
 	for _, s := range m.commands {
 		r := s.read()
-		atomicptr.Store(&s.zero, &r)
+		s.zero.Store(&r)
 		s.inner.Store(0)
-		atomicptr.Store(&s.innerTime, nil)
+		s.innerTime.Store(nil)
 		s.steps.Store(0)
 		s.innerFailed.Store(0)
 		s.innerRejected.Store(0)
@@ -218,13 +217,13 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 			continue
 		}
 		r := s.read()
-		if zero := atomicptr.Load(&s.zero); zero != nil {
+		if zero := s.zero.Load(); zero != nil {
 			r.Latency = r.Latency.since(&zero.Latency)
 			r.Failed -= zero.Failed
 			r.Rejected -= zero.Rejected
 			r.Forwarded -= zero.Forwarded
 		}
-		if h := atomicptr.Load(&s.innerTime); h != nil {
+		if h := s.innerTime.Load(); h != nil {
 			r.Latency.add(new(h.read()))
 		}
 		r.Inner = s.inner.Load()
@@ -240,14 +239,14 @@ func (m *Metrics) Used(yield func(r CommandReading) bool) {
 func (m *Metrics) Processed() (n uint64) {
 	for _, s := range m.ordered {
 		n += s.inner.Load()
-		if h := atomicptr.Load(&s.innerTime); h != nil {
+		if h := s.innerTime.Load(); h != nil {
 			n += h.read().count
 		}
 		if s.latency.empty() {
 			continue
 		}
 		steps, calls := s.steps.Load(), s.latency.read().count
-		if zero := atomicptr.Load(&s.zero); zero != nil {
+		if zero := s.zero.Load(); zero != nil {
 			calls -= zero.Calls()
 		}
 		n += calls - min(steps, calls)

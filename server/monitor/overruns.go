@@ -4,24 +4,23 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/health"
 )
 
 // overruns counts the commands that were refused for their time or their working memory.
 type overruns struct {
 	total atomic.Uint64
-	last  atomicptr.To[time.Time]
+	last  atomic.Pointer[time.Time]
 }
 
 // CountOverrun counts such a command.
 func (m *Metrics) CountOverrun() {
 	m.overruns.total.Add(1)
-	atomicptr.Store(&m.overruns.last, new(time.Now()))
+	m.overruns.last.Store(new(time.Now()))
 }
 
 func (o *overruns) recent() bool {
-	last := atomicptr.Load(&o.last)
+	last := o.last.Load()
 	return last != nil && time.Since(*last) < health.OverrunMemory
 }
 

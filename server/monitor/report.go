@@ -2,9 +2,9 @@ package monitor
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/health"
 	"diskv/internal/release"
 	"diskv/internal/sys/host"
@@ -241,7 +241,7 @@ func (m *Monitor) report(after int64) (*report, error) {
 			P50: c.Latency.time(0.5).Seconds(), P99: c.Latency.time(0.99).Seconds(),
 		})
 	}
-	anysort.Stable(r.Commands, func(a, b reportCommand) int { return int(b.Calls+b.Rejected) - int(a.Calls+a.Rejected) })
+	slices.SortStableFunc(r.Commands, func(a, b reportCommand) int { return int(b.Calls+b.Rejected) - int(a.Calls+a.Rejected) })
 	return r, nil
 }
 

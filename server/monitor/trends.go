@@ -2,12 +2,12 @@ package monitor
 
 import (
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/host"
 	"diskv/server/node"
 )
@@ -216,7 +216,7 @@ func (c *chart) merge(points []point, adds [columns]bool) {
 
 func (c *chart) points() []point {
 	out := make([]point, 0, len(c.byTime))
-	for _, at := range anysort.Keys(c.byTime) {
+	for _, at := range slices.Sorted(maps.Keys(c.byTime)) {
 		out = append(out, c.byTime[at])
 	}
 	return out

@@ -2,8 +2,8 @@ package monitor
 
 import (
 	"cmp"
+	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/state/top"
 )
 
@@ -58,7 +58,7 @@ func (c *cluster) shownTo(rights rights, selected string) *shownCluster {
 			}
 		}
 	}
-	anysort.Stable(out.Slow, func(a, b shownCommand) int {
+	slices.SortStableFunc(out.Slow, func(a, b shownCommand) int {
 		return cmp.Or(cmp.Compare(b.Time, a.Time), cmp.Compare(b.Seconds, a.Seconds))
 	})
 	out.Slow, out.Programs = firstRows(out.Slow), largest(programs)

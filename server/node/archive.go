@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 
 	"diskv/datadir/archive"
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/upstream"
@@ -33,11 +32,11 @@ const windowShare, maxWindowBytes = 32, 32 << 20
 // archiving connects the member to the archive that is in force. The loop owns it; other goroutines may
 // load the atomic fields.
 type archiving struct {
-	writer   atomicptr.To[archive.Writer] // nil without an archive
-	broken   atomicptr.To[error]          // the location cannot be opened here, so there is no writer
-	keys     atomic.Value                 // the envelope.PublicKeys of the group, once it has that option
-	location string                       // empty also while the writer only collects the replayed log
-	named    string                       // the last location that an operator has given this member as the leader
+	writer   atomic.Pointer[archive.Writer] // nil without an archive
+	broken   atomic.Pointer[error]          // the location cannot be opened here, so there is no writer
+	keys     atomic.Value                   // the envelope.PublicKeys of the group, once it has that option
+	location string                         // empty also while the writer only collects the replayed log
+	named    string                         // the last location that an operator has given this member as the leader
 	started  bool
 	cluster  func(context.Context) mark.Cluster
 }
@@ -55,7 +54,7 @@ func (a *archiving) followKeys(s *groupopt.Stored) {
 		return
 	}
 	a.keys.Store(envelope.PublicKeys(keys))
-	if w := atomicptr.Load(&a.writer); w != nil {
+	if w := a.writer.Load(); w != nil {
 		w.SetPublicKeys(a.publicKeys())
 	}
 }
@@ -76,30 +75,30 @@ func (n *Node) openArchive() error {
 // collect returns the writer. A new one keeps the applied entries until it has a store.
 func (n *Node) collect() *archive.Writer {
 	a := &n.archiving
-	if atomicptr.Load(&a.writer) == nil {
-		atomicptr.Store(&a.writer, archive.NewWriter(archive.Options{
+	if a.writer.Load() == nil {
+		a.writer.Store(archive.NewWriter(archive.Options{
 			Capture: n.capture, Export: n.exportToArchive, Logger: n.logger, BacklogBytes: min(n.opts.MaxMemoryBytes/backlogShare, maxBacklogBytes),
 		}))
-		atomicptr.Load(&a.writer).SetPublicKeys(a.publicKeys())
+		a.writer.Load().SetPublicKeys(a.publicKeys())
 	}
-	return atomicptr.Load(&a.writer)
+	return a.writer.Load()
 }
 
 // followArchive begins, moves or ends the archive according to the options.
 func (n *Node) followArchive(s *Shared) {
 	a, location := &n.archiving, s.Values[groupopt.Archive]
 	if location != a.location || location == "" {
-		if old := atomicptr.Load(&a.writer); old != nil && a.location != "" {
-			atomicptr.Store(&a.writer, nil)
+		if old := a.writer.Load(); old != nil && a.location != "" {
+			a.writer.Store(nil)
 			if a.started {
 				n.watching.Go(old.Stop)
 			}
 		}
 		a.location = location
-		atomicptr.Store(&a.broken, nil)
+		a.broken.Store(nil)
 		n.bindArchive(s, location != s.Flags.Values[groupopt.Archive] && location != a.named)
 	}
-	if w := atomicptr.Load(&a.writer); w != nil {
+	if w := a.writer.Load(); w != nil {
 		w.SetRetention(s.retention())
 	}
 }
@@ -108,13 +107,13 @@ func (n *Node) followArchive(s *Shared) {
 func (n *Node) bindArchive(s *Shared, inherited bool) {
 	a := &n.archiving
 	if a.location == "" {
-		atomicptr.Store(&a.writer, nil)
+		a.writer.Store(nil)
 		return
 	}
 	store, err := blob.Open(a.location)
 	if err != nil {
-		atomicptr.Store(&a.writer, nil)
-		atomicptr.Store(&a.broken, &err)
+		a.writer.Store(nil)
+		a.broken.Store(&err)
 		n.logger.Warn("this member cannot open the archive of its group: correct its environment, and restart it", "error", err)
 		return
 	}
@@ -129,18 +128,18 @@ func (n *Node) bindArchive(s *Shared, inherited bool) {
 func (n *Node) startArchive() {
 	a := &n.archiving
 	a.started = true
-	if atomicptr.Load(&a.writer) != nil {
-		atomicptr.Load(&a.writer).MarkWith(a.cluster)
-		atomicptr.Load(&a.writer).Start()
+	if a.writer.Load() != nil {
+		a.writer.Load().MarkWith(a.cluster)
+		a.writer.Load().Start()
 	}
 }
 
 // archiveStatus describes the archive, or returns nil without one.
 func (n *Node) archiveStatus() *archive.Status {
-	if err := atomicptr.Load(&n.archiving.broken); err != nil {
+	if err := n.archiving.broken.Load(); err != nil {
 		return &archive.Status{Err: *err, Unwritable: true}
 	}
-	if w := atomicptr.Load(&n.archiving.writer); w != nil {
+	if w := n.archiving.writer.Load(); w != nil {
 		return new(w.Status())
 	}
 	return nil
@@ -162,8 +161,8 @@ func (n *Node) ProbeArchive(ctx context.Context, location string) error {
 	return n.Do(func(*replica.Replica) {
 		a := &n.archiving
 		a.named = location
-		if a.location == location && atomicptr.Load(&a.writer) != nil {
-			atomicptr.Load(&a.writer).MayBegin()
+		if a.location == location && a.writer.Load() != nil {
+			a.writer.Load().MayBegin()
 		}
 	})
 }
@@ -197,7 +196,7 @@ func (n *Node) replicaOptions() replica.Options {
 	observer := o.OnApplied
 	o.OnApplied = func(e paxos.Entry, after replica.Position, level release.Level) {
 		n.optionEdits.applied(e.Slot)
-		if w := atomicptr.Load(&n.archiving.writer); w != nil {
+		if w := n.archiving.writer.Load(); w != nil {
 			w.Add(withoutPasswords(e, level), after)
 		}
 		if observer != nil {

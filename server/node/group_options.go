@@ -3,7 +3,6 @@ package node
 import (
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/groupopt"
 	"diskv/paxos"
 	"diskv/replica"
@@ -42,7 +41,7 @@ func (s *Shared) retention() time.Duration {
 }
 
 // Shared returns the shared options. Any goroutine may call it.
-func (n *Node) Shared() *Shared { return atomicptr.Load(&n.shared) }
+func (n *Node) Shared() *Shared { return n.shared.Load() }
 
 // LeastDatabases returns the number of databases that shows all keys of a store.
 func LeastDatabases(r *replica.Replica) int {
@@ -65,7 +64,7 @@ func (n *Node) followOptions() {
 	next.SentinelOpen = next.Values[groupopt.SentinelOpen] == "yes"
 	n.archiving.followKeys(n.replica.GroupOptions())
 	n.followArchive(next) // first, so that nobody takes the writer of the former location for that of the new one
-	atomicptr.Store(&n.shared, next)
+	n.shared.Store(next)
 	before := next.Flags.Values
 	if old != nil && old.Flags == next.Flags {
 		before = old.Values

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/replica"
 )
 
@@ -40,7 +39,7 @@ func (n *Node) loop() {
 	n.setAlarm()
 	n.inbox.admitGuests()
 	ringing.Go(n.ring)
-	for atomicptr.Load(&n.failure) == nil {
+	for n.failure.Load() == nil {
 		select {
 		case <-n.running.Done():
 			return
@@ -54,7 +53,7 @@ func (n *Node) loop() {
 
 // runRound runs a round that the inbox has begun, and then the task of [Node.AfterRound].
 func (n *Node) runRound(inputs []Input) {
-	if atomicptr.Load(&n.failure) == nil {
+	if n.failure.Load() == nil {
 		n.round(inputs)
 	}
 	task := n.afterRound
@@ -94,15 +93,15 @@ func (n *Node) round(inputs []Input) {
 	}
 	n.hooks.BeforeOutput(n.replica, now.Mono)
 	n.carryOut(n.rules.Output())
-	if atomicptr.Load(&n.failure) != nil {
+	if n.failure.Load() != nil {
 		return // BeforeSend may not have run, and nothing may leave the node
 	}
 	n.carryOutNext(n.rules.End())
-	if atomicptr.Load(&n.failure) != nil {
+	if n.failure.Load() != nil {
 		return
 	}
 	n.hooks.AfterOutput(n.replica, now.Mono)
-	if w := atomicptr.Load(&n.archiving.writer); w != nil {
+	if w := n.archiving.writer.Load(); w != nil {
 		w.Follow(n.replica)
 	}
 	for _, done := range n.seen {
@@ -129,7 +128,7 @@ func (n *Node) carryOut(out replica.Output) {
 		index, bytes := n.appendRecords(out.Records)
 		n.syncs = append(n.syncs, pendingSync{index: index, sync: out.Sync, slots: slotsOf(out.Records), bytes: bytes, begun: n.stopwatch.now})
 	}
-	if atomicptr.Load(&n.failure) != nil {
+	if n.failure.Load() != nil {
 		return
 	}
 	n.followMembers()

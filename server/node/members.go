@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/atomicptr"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -16,16 +15,16 @@ import (
 )
 
 // Members returns the newest known members of the group, with their addresses.
-func (n *Node) Members() *paxos.Membership { return atomicptr.Load(&n.members) }
+func (n *Node) Members() *paxos.Membership { return n.members.Load() }
 
 // followMembers publishes a new membership, and gives it to the transport. It runs before the
 // messages of a round leave, because they may be for the new machine of a place.
 func (n *Node) followMembers() {
 	m, since := n.replica.Members(), n.replica.Since()
-	if m == atomicptr.Load(&n.members) && since == n.since {
+	if m == n.members.Load() && since == n.since {
 		return
 	}
-	atomicptr.Store(&n.members, m)
+	n.members.Store(m)
 	n.since = since
 	var places [paxos.MaxReplicas]transport.Place
 	stored := cmp.Or(n.dir.Place(), &datadir.Place{})
@@ -44,7 +43,7 @@ func (n *Node) followMembers() {
 
 // notePlace lets the directory keep a changed membership, so that the next start needs no flags.
 func (n *Node) notePlace() {
-	m := atomicptr.Load(&n.members)
+	m := n.members.Load()
 	if m == n.noted || m.Number == 0 || n.log == nil {
 		return
 	}
@@ -84,7 +83,7 @@ func (n *Node) AdoptAddress(local net.Addr, newcomer string) error {
 func (n *Node) Retired() <-chan struct{} { return n.retired }
 
 func (n *Node) retire(reason string) {
-	if atomicptr.CompareAndSwap(&n.retirement, nil, &reason) {
+	if n.retirement.CompareAndSwap(nil, &reason) {
 		close(n.retired)
 	}
 }

@@ -27,7 +27,6 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/sizing"
@@ -106,8 +105,8 @@ type Node struct {
 	snapshotPace   snapshotPace
 	resources      replica.Resources // as the replica has them
 
-	members  atomicptr.To[paxos.Membership]
-	shared   atomicptr.To[Shared]
+	members  atomic.Pointer[paxos.Membership]
+	shared   atomic.Pointer[Shared]
 	appended atomic.Uint64 // index of the last record passed to the log
 
 	busy     atomic.Bool  // see [replica.Replica.Busy]
@@ -122,10 +121,10 @@ type Node struct {
 	freeDisk      atomic.Int64                    // bytes
 	dropped       [paxos.MaxReplicas]atomic.Int64 // minute of the last warning about a member's messages
 
-	retirement atomicptr.To[string] // the reason
+	retirement atomic.Pointer[string] // the reason
 	retired    chan struct{}
 
-	failure atomicptr.To[error]
+	failure atomic.Pointer[error]
 	failing sync.Once
 	running context.Context //nolint:containedctx // ends with stop
 	stop    context.CancelFunc
@@ -253,7 +252,7 @@ func (n *Node) Stop() {
 	n.spiller.close()
 	n.prober.close()
 	n.fetchers.close()
-	if w := atomicptr.Load(&n.archiving.writer); w != nil {
+	if w := n.archiving.writer.Load(); w != nil {
 		w.Stop()
 	}
 }
@@ -270,15 +269,15 @@ func (n *Node) Close() error {
 	} else if n.log != nil {
 		err = n.log.Close()
 	}
-	if f := atomicptr.Load(&n.failure); f != nil {
+	if f := n.failure.Load(); f != nil {
 		if copied, ok := errors.AsType[forked](*f); ok {
 			return n.dir.MarkForked(string(copied))
 		}
 	}
-	if reason := atomicptr.Load(&n.retirement); reason != nil {
+	if reason := n.retirement.Load(); reason != nil {
 		return n.dir.Retire(*reason)
 	}
-	if f := atomicptr.Load(&n.failure); f != nil {
+	if f := n.failure.Load(); f != nil {
 		if lost, ok := errors.AsType[*LostDiskError](*f); ok {
 			if err := n.dir.Reset(lost.Reason); err != nil {
 				return n.dir.Explain(err)
@@ -323,7 +322,7 @@ func (f forked) Error() string { return string(f) }
 func (n *Node) Fail(err error) {
 	n.failing.Do(func() {
 		err = n.dir.Explain(err)
-		atomicptr.Store(&n.failure, &err)
+		n.failure.Store(&err)
 		switch {
 		case reloads(err):
 			n.logger.Warn("opening the data directory again", "because", err)

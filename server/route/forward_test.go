@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/sockets"
 	"diskv/kv"
@@ -85,7 +84,7 @@ func forwardTo(t *testing.T, leader string, lines ...string) (replies []string) 
 		sessions: newOnceSessions(), forwardLinks: newForwardLinks(LinkPrefix),
 	}
 	defer rt.forwardLinks.close()
-	atomicptr.Store(&rt.view, &View{following: true, LeaderAddr: leader})
+	rt.view.Store(&View{following: true, LeaderAddr: leader})
 	commands := make([]*kv.Prepared, len(lines))
 	for i, line := range lines {
 		p, refusal := kv.Prepare(bytes.Fields([]byte(line)))

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/iolock"
 	"diskv/paxos"
@@ -42,7 +42,7 @@ func (g GroupHealth) Of(member int) Health {
 // healthRecords hold the latest answers of leaders about their members. Only a leader hears
 // every member regularly, so its verdict holds for all who ask.
 type healthRecords struct {
-	others atomicptr.To[map[shard.GroupID]examination] // replaced by examineGroups
+	others atomic.Pointer[map[shard.GroupID]examination] // replaced by examineGroups
 
 	mu       iolock.Mutex // held during a question, so that callers share it
 	asked    time.Time
@@ -85,7 +85,7 @@ func (rt *Router) Health(group shard.GroupID) GroupHealth {
 }
 
 func (h *healthRecords) examined(group shard.GroupID) examination {
-	if all := atomicptr.Load(&h.others); all != nil {
+	if all := h.others.Load(); all != nil {
 		return (*all)[group]
 	}
 	return examination{}
@@ -230,7 +230,7 @@ func (rt *Router) examineGroups(ctx context.Context) {
 	for i, g := range v.Placed.Groups {
 		all[g.ID] = results[i]
 	}
-	atomicptr.Store(&rt.health.others, &all)
+	rt.health.others.Store(&all)
 }
 
 // examine asks the leader of a group for its verdict. Without one, it asks

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/replica"
@@ -27,7 +26,7 @@ func relayTo(t *testing.T, execute func(name string) string, lines ...string) (g
 		sessions: newOnceSessions(), forwardLinks: newForwardLinks(LinkPrefix),
 	}
 	defer rt.forwardLinks.close()
-	atomicptr.Store(&rt.view, &View{following: true, LeaderAddr: fakeLeader(t, execute)})
+	rt.view.Store(&View{following: true, LeaderAddr: fakeLeader(t, execute)})
 	var commands []*kv.Prepared
 	for _, line := range lines {
 		p, _ := kv.Prepare(bytes.Fields([]byte(line)))

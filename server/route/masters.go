@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/anysort"
-	"diskv/internal/atomicptr"
 	"diskv/paxos"
 	"diskv/server/node"
 	"diskv/shard"
@@ -19,9 +17,9 @@ import (
 
 // masterRecords hold this member's knowledge of the shardmasters.
 type masterRecords struct {
-	cluster atomic.Uint64                   // see Router.Masters
-	learned atomicptr.To[node.Shardmasters] // nil: the given addresses hold
-	asked   string                          // the one that answered last; used by followMasters only
+	cluster atomic.Uint64                     // see Router.Masters
+	learned atomic.Pointer[node.Shardmasters] // nil: the given addresses hold
+	asked   string                            // the one that answered last; used by followMasters only
 }
 
 // mastersInterval is the time between two questions to the shardmasters. Their cluster id
@@ -51,7 +49,7 @@ func (rt *Router) givenMasters() []string { return rt.View().Shardmasters }
 // learnedMasters returns the addresses that the shardmasters have named, or nil. An operator who
 // gives other addresses overrules them.
 func (rt *Router) learnedMasters() *node.Shardmasters {
-	if learned := atomicptr.Load(&rt.masters.learned); learned != nil && slices.Equal(learned.Given, rt.givenMasters()) {
+	if learned := rt.masters.learned.Load(); learned != nil && slices.Equal(learned.Given, rt.givenMasters()) {
 		return learned
 	}
 	return nil
@@ -63,7 +61,7 @@ func (rt *Router) recallMasters() {
 	if err != nil {
 		rt.node.Logger().Warn("the last addresses of the shardmasters are unreadable, so --shardmasters holds", "error", err)
 	}
-	atomicptr.Store(&rt.masters.learned, learned)
+	rt.masters.learned.Store(learned)
 }
 
 // masterAnswer is a shardmaster's account of its group.
@@ -134,7 +132,7 @@ func (rt *Router) learnMasters(s node.Shardmasters) {
 	if err := rt.node.Dir().StoreShardmasters(&s); err != nil {
 		rt.node.Logger().Warn("cannot note the addresses of the shardmasters: give them as --shardmasters at the next start", "error", err)
 	}
-	atomicptr.Store(&rt.masters.learned, &s)
+	rt.masters.learned.Store(&s)
 }
 
 // mastersOfSiblings returns the addresses that the other members of this group have for the shardmasters.
@@ -149,7 +147,7 @@ func (rt *Router) mastersOfSiblings() (addrs []string) {
 
 // askMasters asks each address once, in parallel.
 func (rt *Router) askMasters(ctx context.Context, addrs []string) []*masterAnswer {
-	addrs = slices.Compact(anysort.Copy(addrs))
+	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
 	answers := make([]*masterAnswer, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
@@ -29,7 +28,7 @@ func (m *placement) observe(store *kv.Store) {
 		m.version = v
 		m.state = store.Migration()
 		m.shown = false
-		atomicptr.Store(&m.router.cut, nil)
+		m.router.cut.Store(nil)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/iolock"
@@ -196,7 +195,7 @@ func (rt *Router) Spread(topic *migrate.Topic) (missing []shard.GroupID, _ error
 	confirm(h.Group, migrate.Peers(&h))
 	telling.Wait()
 	maps.DeleteFunc(confirmed, func(_ shard.GroupID, ok bool) bool { return ok })
-	return anysort.Keys(confirmed), nil
+	return slices.Sorted(maps.Keys(confirmed)), nil
 }
 
 // urge has the leader of another group catch up, and returns that group's peers.

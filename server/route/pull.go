@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
@@ -106,12 +105,12 @@ type cutChunk struct {
 // chunk returns a chunk of a frozen batch. The node keeps a large chunk for requests of
 // its other parts, until the next step of the migration.
 func (rt *Router) chunk(of *kv.Outgoing, level release.Level, cursor []byte, limit int) ([]byte, error) {
-	if last := atomicptr.Load(&rt.cut); last != nil && last.of == of && last.cursor == string(cursor) && last.level == level && last.limit == limit {
+	if last := rt.cut.Load(); last != nil && last.of == of && last.cursor == string(cursor) && last.level == level && last.limit == limit {
 		return last.chunk, nil
 	}
 	chunk, err := of.ChunkAt(level, cursor, limit)
 	if err == nil && len(chunk) > maxPart {
-		atomicptr.Store(&rt.cut, &cutChunk{of: of, cursor: string(cursor), level: level, limit: limit, chunk: chunk})
+		rt.cut.Store(&cutChunk{of: of, cursor: string(cursor), level: level, limit: limit, chunk: chunk})
 	}
 	return chunk, err
 }

@@ -15,7 +15,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -34,7 +33,7 @@ type Router struct {
 	node *node.Node
 	opts *config.Options
 	addr string
-	view atomicptr.To[View]
+	view atomic.Pointer[View]
 
 	forwardLinks *outbound
 	groupLinks   *outbound     // for migrations
@@ -43,9 +42,9 @@ type Router struct {
 	reportLinks  *outbound     // for the status page
 	reporting    chan struct{} // has a token for each request on reportLinks
 	relays       relays
-	fallenSilent atomicptr.To[func(paxos.ReplicaID) bool] // see WatchSilence; nil: none
+	fallenSilent atomic.Pointer[func(paxos.ReplicaID) bool] // see WatchSilence; nil: none
 	sessions     *onceSessions
-	cut          atomicptr.To[cutChunk] // large chunk on its way to another group; nil: none
+	cut          atomic.Pointer[cutChunk] // large chunk on its way to another group; nil: none
 	identities   *identities
 	masters      masterRecords
 	health       healthRecords
@@ -94,7 +93,7 @@ func New(n *node.Node, addr string) *Router {
 		group: shard.GroupID(rt.opts.Group), self: paxos.ReplicaID(rt.opts.Index), changed: make(chan struct{}),
 	}
 	rt.setMembers(first, n.Members())
-	atomicptr.Store(&rt.view, first)
+	rt.view.Store(first)
 	rt.recallMasters()
 	n.OnRequest(rt.sendRequest)
 	if rt.opts.Shardmaster() {
@@ -187,7 +186,7 @@ func (rt *Router) Close() {
 func (rt *Router) Addr() string { return rt.addr }
 
 // View returns the current view.
-func (rt *Router) View() *View { return atomicptr.Load(&rt.view) }
+func (rt *Router) View() *View { return rt.view.Load() }
 
 // Step notes the changes of the group that concern its migrations. The event loop calls it before each output.
 func (rt *Router) Step(r *replica.Replica, now time.Duration) {
@@ -267,7 +266,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 // replace publishes a view. Only the event loop calls it.
 func (rt *Router) replace(next View) {
 	next.changed = make(chan struct{})
-	close(atomicptr.Swap(&rt.view, &next).changed)
+	close(rt.view.Swap(&next).changed)
 }
 
 // awaitChange waits for the view after v, until the deadline. It returns false after the

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/paxos"
 )
 
@@ -22,11 +21,11 @@ const lookInterval = 25 * time.Millisecond
 
 // WatchSilence sets the function that tells whether the signs of life of another member have ended.
 func (rt *Router) WatchSilence(hasFallenSilent func(paxos.ReplicaID) bool) {
-	atomicptr.Store(&rt.fallenSilent, &hasFallenSilent)
+	rt.fallenSilent.Store(&hasFallenSilent)
 }
 
 func (rt *Router) mayAnswer(addr string) bool {
-	v, hasFallenSilent := rt.View(), atomicptr.Load(&rt.fallenSilent)
+	v, hasFallenSilent := rt.View(), rt.fallenSilent.Load()
 	for id := range rt.siblings(v).All() {
 		if v.Addr(id) == addr && hasFallenSilent != nil {
 			return !(*hasFallenSilent)(id)

@@ -3,9 +3,9 @@ package route
 import (
 	"cmp"
 	"fmt"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -205,17 +205,17 @@ const askGiverAfter = 20 * time.Millisecond
 
 // longMove remembers that a giver has just been found to serve an awaited shard. The move is then a long one, and the
 // next awaited shard is most likely there too. Without it, each command that comes here first would wait for askGiverAfter.
-type longMove struct{ seen atomicptr.To[time.Time] }
+type longMove struct{ seen atomic.Pointer[time.Time] }
 
 // firstDelay returns the time before the first question to a giver.
 func (m *longMove) firstDelay(now time.Time) time.Duration {
-	if seen := atomicptr.Load(&m.seen); seen != nil && now.Sub(*seen) < shardWait {
+	if seen := m.seen.Load(); seen != nil && now.Sub(*seen) < shardWait {
 		return 0
 	}
 	return askGiverAfter
 }
 
-func (m *longMove) confirm(now time.Time) { atomicptr.Store(&m.seen, &now) }
+func (m *longMove) confirm(now time.Time) { m.seen.Store(&now) }
 
 // Await is [Router.AwaitFor] for a short time.
 func (rt *Router) Await(p *kv.Prepared) Destination { return rt.AwaitFor(p, shardWait) }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/names"
 )
 
@@ -140,7 +139,7 @@ func (t *Transport) addresses(conn net.Conn) (table addressTable) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.peers {
-		if p := atomicptr.Load(&t.peers[i]); p != nil {
+		if p := t.peers[i].Load(); p != nil {
 			table[i] = p.found
 		}
 	}

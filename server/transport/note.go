@@ -3,8 +3,6 @@ package transport
 import (
 	"fmt"
 	"io"
-
-	"diskv/internal/atomicptr"
 )
 
 // maxNote is the size of the longest note in bytes. On the wire.
@@ -17,7 +15,7 @@ func (t *Transport) SendNote(to uint8, note []byte) {
 	if len(note) > maxNote {
 		panic(fmt.Sprintf("transport: note of %d bytes", len(note)))
 	}
-	if p := atomicptr.Load(&t.peers[to]); p != nil && p.connected.Load() {
+	if p := t.peers[to].Load(); p != nil && p.connected.Load() {
 		p.queue.addFrame(appendFrame(nil, kindNote, true, note))
 	}
 }

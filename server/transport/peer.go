@@ -12,8 +12,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"diskv/internal/atomicptr"
 )
 
 // Delays before the next attempt to dial a peer.
@@ -52,7 +50,7 @@ type peer struct {
 
 	connected atomic.Bool
 	cluster   atomic.Uint64
-	problem   atomicptr.To[string]
+	problem   atomic.Pointer[string]
 }
 
 // errRestarted ends a connection to a process whose machine has closed nothing.
@@ -249,7 +247,7 @@ func (p *peer) greet(conn net.Conn) error {
 // serve sends queued payloads until the connection breaks or the context ends.
 func (p *peer) serve(conn net.Conn) error {
 	began := p.t.clock()
-	atomicptr.Store(&p.problem, nil)
+	p.problem.Store(nil)
 	p.connected.Store(true)
 	p.t.admitted.Store(true)
 	p.t.log.info(fmt.Sprint("connected ", p.index), "connected to peer", "peer", p.index, "address", p.address)
@@ -379,7 +377,7 @@ func (p *peer) watch(conn net.Conn) error {
 
 func (p *peer) setProblem(err error) {
 	text := err.Error()
-	atomicptr.Store(&p.problem, &text)
+	p.problem.Store(&text)
 }
 
 func (p *peer) status() PeerStatus {
@@ -393,7 +391,7 @@ func (p *peer) status() PeerStatus {
 		ReceivedBytes: p.received.Load(),
 		Lost:          p.lost.Load(),
 	}
-	if text := atomicptr.Load(&p.problem); text != nil {
+	if text := p.problem.Load(); text != nil {
 		s.Problem = *text
 	}
 	return s

@@ -3,8 +3,6 @@ package transport
 import (
 	"fmt"
 	"sync/atomic"
-
-	"diskv/internal/atomicptr"
 )
 
 // MaxPlaces is the number of indexes in a group.
@@ -60,7 +58,7 @@ func (t *Transport) replacePeer(index uint8) {
 		next = newPeer(t, index, place, t.places[t.o.Self].Since)
 		next.queue.dropped = t.started // payloads for the previous machine, or for the vacant place
 	}
-	if previous := atomicptr.Swap(&t.peers[index], next); previous != nil {
+	if previous := t.peers[index].Swap(next); previous != nil {
 		previous.cancel()
 	}
 	if next != nil && t.started && !t.closed {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/names"
 )
 
@@ -25,7 +25,7 @@ type search struct {
 	running []string             // the target of each attempt that has no result yet
 	begun   map[string]time.Time // of the last attempt at each target
 	// resolved is the "ip:port" at which an attempt at the name is in its handshake. That needs no second attempt.
-	resolved atomicptr.To[string]
+	resolved atomic.Pointer[string]
 }
 
 // attempt is the result of a dial and its handshake.
@@ -79,7 +79,7 @@ func (s *search) start(ctx context.Context, target string) {
 // startDue begins an attempt at each target that has none, and has had none lately.
 func (s *search) startDue(ctx context.Context) {
 	for _, target := range append(s.peer.hints(), s.peer.address) {
-		resolved := atomicptr.Load(&s.resolved)
+		resolved := s.resolved.Load()
 		busy := slices.Contains(s.running, target) || resolved != nil && *resolved == target
 		if !busy && time.Since(s.begun[target]) >= longestDelay && ctx.Err() == nil {
 			s.start(ctx, target)
@@ -90,7 +90,7 @@ func (s *search) startDue(ctx context.Context) {
 // redialIfKicked dials the name once more if the peer has just shown that it runs. DNS may have changed since the
 // attempt that still waits, and behind NAT no hint may work.
 func (s *search) redialIfKicked(ctx context.Context) {
-	inHandshake := atomicptr.Load(&s.resolved) != nil && time.Since(s.begun[s.peer.address]) < longestDelay
+	inHandshake := s.resolved.Load() != nil && time.Since(s.begun[s.peer.address]) < longestDelay
 	if inHandshake || ctx.Err() != nil {
 		return
 	}
@@ -111,8 +111,8 @@ func (s *search) open(ctx context.Context, target string) (net.Conn, error) {
 	if target != address {
 		return o.Credentials.presentAtHint(ctx, conn, address)
 	}
-	atomicptr.Store(&s.resolved, new(names.Endpoint(conn.RemoteAddr()).String()))
-	defer atomicptr.Store(&s.resolved, nil)
+	s.resolved.Store(new(names.Endpoint(conn.RemoteAddr()).String()))
+	defer s.resolved.Store(nil)
 	return o.Credentials.Present(ctx, conn, address)
 }
 

@@ -53,8 +53,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"diskv/internal/atomicptr"
 )
 
 // Lane is one of the two ordered streams to a peer.
@@ -181,7 +179,7 @@ func (o *Options) complete() error {
 // its methods.
 type Transport struct {
 	o       Options
-	peers   [MaxPlaces]atomicptr.To[peer] // by index; nil at Self and without an address
+	peers   [MaxPlaces]atomic.Pointer[peer] // by index; nil at Self and without an address
 	traffic [MaxPlaces]traffic
 	log     *logLimiter
 	created time.Time
@@ -233,7 +231,7 @@ func (t *Transport) Start() {
 	}
 	t.started = true
 	for i := range t.peers {
-		if p := atomicptr.Load(&t.peers[i]); p != nil {
+		if p := t.peers[i].Load(); p != nil {
 			t.wg.Go(p.run)
 		}
 	}
@@ -269,7 +267,7 @@ func (t *Transport) Lend(to uint8, lane Lane, release func(), payload []byte, re
 	if t.ctx.Err() != nil {
 		return fmt.Errorf("send to peer %d: %w", to, ErrClosed)
 	}
-	if p := atomicptr.Load(&t.peers[to]); p != nil {
+	if p := t.peers[to].Load(); p != nil {
 		p.queue.add(lane, release, payload, rest...)
 	}
 	return nil
@@ -278,7 +276,7 @@ func (t *Transport) Lend(to uint8, lane Lane, release func(), payload []byte, re
 // Dispatch sends all queued payloads.
 func (t *Transport) Dispatch() {
 	for i := range t.peers {
-		if p := atomicptr.Load(&t.peers[i]); p != nil {
+		if p := t.peers[i].Load(); p != nil {
 			p.queue.dispatch()
 		}
 	}
@@ -315,7 +313,7 @@ type PeerStatus struct {
 func (t *Transport) Status() []PeerStatus {
 	var all []PeerStatus
 	for i := range t.peers {
-		p := atomicptr.Load(&t.peers[i])
+		p := t.peers[i].Load()
 		if p == nil {
 			continue
 		}

@@ -2,8 +2,8 @@ package master
 
 import (
 	"cmp"
+	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/shard"
 )
 
@@ -31,7 +31,7 @@ func balance(c *shard.Config) {
 	for i := range bySize {
 		bySize[i] = i
 	}
-	anysort.Stable(bySize, func(a, b int) int { return cmp.Compare(held[b], held[a]) })
+	slices.SortStableFunc(bySize, func(a, b int) int { return cmp.Compare(held[b], held[a]) })
 	target := make([]int, n)
 	for rank, i := range bySize {
 		target[i] = shard.Count / n

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/kv"
 	"diskv/shard"
 )
@@ -42,7 +41,7 @@ func (m *Mover) Misfits() (all []Misfit) {
 			all = append(all, f.misfit)
 		}
 	}
-	anysort.Stable(all, func(a, b Misfit) int { return cmp.Compare(a.To, b.To) })
+	slices.SortStableFunc(all, func(a, b Misfit) int { return cmp.Compare(a.To, b.To) })
 	return all
 }
 

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/input"
 )
 
@@ -58,7 +58,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 			names = append(names, c.Name())
 		}
 	}
-	anysort.Values(names)
+	slices.Sort(names)
 	return Usage("unknown command %q for %s: must be one of %s", input.WithoutLogin(args[0]), cmd.CommandPath(), strings.Join(names, ", "))
 }
 

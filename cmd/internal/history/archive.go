@@ -3,11 +3,11 @@ package history
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"diskv/datadir"
 	"diskv/datadir/archive"
-	"diskv/internal/anysort"
 	"diskv/internal/sys/envelope"
 	"diskv/kv"
 	"diskv/paxos"
@@ -25,7 +25,7 @@ func openArchive(ctx context.Context, location string, keys envelope.PrivateKeys
 			groups = append(groups, archivedGroup(h, a.Progress))
 		}
 	}
-	anysort.Stable(groups, func(a, b *Group) int { return cmp.Or(cmp.Compare(a.ID, b.ID), a.Last().Time.Compare(b.Last().Time)) })
+	slices.SortStableFunc(groups, func(a, b *Group) int { return cmp.Or(cmp.Compare(a.ID, b.ID), a.Last().Time.Compare(b.Last().Time)) })
 	return groups, nil
 }
 

@@ -3,9 +3,10 @@ package legacy
 import (
 	"cmp"
 	"encoding/binary"
+	"maps"
 	"math"
+	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/ordered"
 	"diskv/internal/record"
 	"diskv/internal/wire"
@@ -132,7 +133,7 @@ func (w *imageWriter) migration(m *migration) {
 		config = m.config.Append(nil)
 	}
 	w.buf = wire.AppendBytes(append(w.buf, 0, 0, 0), config) // never started anew, and not detached
-	for _, from := range anysort.Keys(m.incoming) {
+	for _, from := range slices.Sorted(maps.Keys(m.incoming)) {
 		// Release 0.1 may send the shards of a batch in another order. So a stream starts
 		// again. It counts as redirected, and then skips the shards that have arrived.
 		in := m.incoming[from]
@@ -143,18 +144,18 @@ func (w *imageWriter) migration(m *migration) {
 		w.buf = wire.AppendBytes(w.buf, nil)
 		w.shards(in.awaited.sorted())
 	}
-	for _, to := range anysort.Keys(m.leaving) {
+	for _, to := range slices.Sorted(maps.Keys(m.leaving)) {
 		target, _ := m.config.Group(to)
 		w.begin(recordLeaving)
 		w.numbers(m.config.Num)
 		w.group(target)
 		w.shards(m.leaving[to].sorted())
 	}
-	anysort.Func(m.outgoing, func(a, b *outgoing) int {
+	slices.SortFunc(m.outgoing, func(a, b *outgoing) int {
 		return cmp.Or(cmp.Compare(a.config, b.config), cmp.Compare(a.to.ID, b.to.ID), cmp.Compare(a.batch, b.batch))
 	})
 	for _, o := range m.outgoing {
-		ids := anysort.Keys(o.shards)
+		ids := slices.Sorted(maps.Keys(o.shards))
 		w.begin(recordOutgoing)
 		w.numbers(o.config, uint64(o.logTime), 0)
 		w.buf = binary.LittleEndian.AppendUint32(w.buf, o.batch)

@@ -2,9 +2,9 @@ package legacy
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/ordered"
 	"diskv/internal/wire"
 	"diskv/shard"
@@ -28,7 +28,7 @@ const (
 // shardSet is a set of shards.
 type shardSet map[shard.ID]bool
 
-func (t shardSet) sorted() []shard.ID { return anysort.Keys(t) }
+func (t shardSet) sorted() []shard.ID { return slices.Sorted(maps.Keys(t)) }
 
 // migration is the progress of a sharded group. A refused command changes nothing.
 type migration struct {
@@ -166,7 +166,7 @@ func (s *store) freezeBatch(config uint64, to shard.GroupID, batch uint32, bytes
 		return
 	}
 	ids := s.leaving[to].sorted()
-	anysort.Stable(ids, func(a, b shard.ID) int { return cmp.Compare(s.shards[a].size(), s.shards[b].size()) })
+	slices.SortStableFunc(ids, func(a, b shard.ID) int { return cmp.Compare(s.shards[a].size(), s.shards[b].size()) })
 	room := max(bytes, s.sessions.bytes)
 	for i, id := range ids {
 		room -= s.shards[id].size()

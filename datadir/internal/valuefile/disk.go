@@ -13,8 +13,6 @@ import (
 	"sync"
 	"syscall"
 
-	"diskv/internal/anysort"
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/iolock"
 	"diskv/internal/sys/vfs"
@@ -94,7 +92,7 @@ func (d *Disk) openOrName(info cold.FileInfo, fault error) (*file, error) {
 	}
 	path := Path(d.Dir, info.ID)
 	f = newFile(unopened{d.FS, path}, path, info)
-	atomicptr.Store(&f.damage, &finding{cause: cmp.Or(fault, err), inUse: true})
+	f.damage.Store(&finding{cause: cmp.Or(fault, err), inUse: true})
 	return f, nil
 }
 
@@ -148,7 +146,7 @@ func (d *Disk) files() []*file {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	files := slices.Collect(maps.Values(d.needed))
-	anysort.Func(files, func(a, b *file) int { return bytes.Compare(a.info.ID[:], b.info.ID[:]) })
+	slices.SortFunc(files, func(a, b *file) int { return bytes.Compare(a.info.ID[:], b.info.ID[:]) })
 	return files
 }
 
@@ -289,7 +287,7 @@ func (d *Disk) BytesExcept(files []cold.FileInfo) (bytes int64) {
 // Close ends a disk whose machine and views are gone.
 func (d *Disk) Close() {
 	for _, f := range d.files() {
-		_ = atomicptr.Load(&f.descriptor).Close()
+		_ = f.descriptor.Load().Close()
 	}
 }
 

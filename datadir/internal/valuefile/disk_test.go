@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
 )
@@ -173,7 +172,7 @@ func TestWrongBytesMarkAFile(t *testing.T) {
 	d, mem := newDisk(t)
 	sound, rotten, short := write(t, d), write(t, d), write(t, d)
 	rot(t, rotten)
-	opened, ok := atomicptr.Load(&d.lookup(short.Info().ID).descriptor).handle.(vfs.File)
+	opened, ok := d.lookup(short.Info().ID).descriptor.Load().handle.(vfs.File)
 	require.True(t, ok)
 	require.NoError(t, opened.Truncate(100))
 	require.NoError(t, d.Check(false))

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
 )
@@ -18,10 +17,10 @@ type file struct {
 	path       string
 	created    bool   // by this process
 	since      uint64 // the last loan before its first use
-	descriptor atomicptr.To[descriptor]
+	descriptor atomic.Pointer[descriptor]
 	uses       atomic.Int32
-	damage     atomicptr.To[finding] // the first one
-	standIns   *standIns             // of its disk; nil in a tool
+	damage     atomic.Pointer[finding] // the first one
+	standIns   *standIns               // of its disk; nil in a tool
 }
 
 // descriptor is one copy of a file's bytes.
@@ -62,7 +61,7 @@ func openFile(fsys vfs.FS, dir string, info cold.FileInfo, flag int) (*file, err
 	}
 	f := newFile(from, path, info)
 	if err := f.reader().checkHeader(); IsDamage(err) {
-		atomicptr.Store(&f.damage, &finding{cause: err, inUse: true})
+		f.damage.Store(&finding{cause: err, inUse: true})
 	} else if err != nil {
 		_ = from.Close()
 		return nil, err
@@ -79,12 +78,12 @@ func IsDamage(err error) bool {
 func (f *file) switchTo(next handle) {
 	next.ExpectRandomReads()
 	stat, _ := next.Stat() // without it, the next check verifies the file
-	if old := atomicptr.Swap(&f.descriptor, &descriptor{next, stat}); old != nil {
+	if old := f.descriptor.Swap(&descriptor{next, stat}); old != nil {
 		_ = old.Close()
 	}
 }
 
-func (f *file) reader() reader { return reader{atomicptr.Load(&f.descriptor), f.path, f.info} }
+func (f *file) reader() reader { return reader{f.descriptor.Load(), f.path, f.info} }
 
 func (f *file) ReadAt(b []byte, offset int64) (int, error) {
 	if f.Damaged() {
@@ -98,7 +97,7 @@ func (f *file) ReadAt(b []byte, offset int64) (int, error) {
 		if err == nil {
 			return len(b), nil
 		}
-		if r.from == atomicptr.Load(&f.descriptor) {
+		if r.from == f.descriptor.Load() {
 			return 0, err
 		}
 	}
@@ -107,7 +106,7 @@ func (f *file) ReadAt(b []byte, offset int64) (int, error) {
 func (f *file) Info() cold.FileInfo { return f.info }
 
 func (f *file) ReadAhead(offset, length int64) {
-	atomicptr.Load(&f.descriptor).ReadAhead(offset, length)
+	f.descriptor.Load().ReadAhead(offset, length)
 }
 
 // Patch leaves a range alone that the disk cannot read or write, and keeps a stand-in for it.
@@ -123,7 +122,7 @@ func (f *file) Patch(value []byte, offset int64) error {
 }
 
 func (f *file) overwrite(value []byte, offset int64) error {
-	to := atomicptr.Load(&f.descriptor)
+	to := f.descriptor.Load()
 	if _, err := to.ReadAt(make([]byte, len(value)), offset); vfs.FromMedium(err) {
 		return err
 	}
@@ -134,10 +133,10 @@ func (f *file) overwrite(value []byte, offset int64) error {
 }
 
 func (f *file) MarkDamaged(cause error) {
-	atomicptr.CompareAndSwap(&f.damage, nil, &finding{cause: cause, inUse: f.uses.Load() > 0})
+	f.damage.CompareAndSwap(nil, &finding{cause: cause, inUse: f.uses.Load() > 0})
 }
 
-func (f *file) Damaged() bool { return atomicptr.Load(&f.damage) != nil }
+func (f *file) Damaged() bool { return f.damage.Load() != nil }
 
 // use implements [cold.File].
 type use struct {

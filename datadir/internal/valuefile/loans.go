@@ -6,7 +6,6 @@ import (
 	"sync"
 	"weak"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 )
 
@@ -80,7 +79,7 @@ func (d *Disk) closeUnread() bool {
 	d.forgetOldLoans()
 	d.mu.Unlock()
 	for _, f := range unread {
-		_ = atomicptr.Load(&f.descriptor).Close()
+		_ = f.descriptor.Load().Close()
 	}
 	return ended
 }

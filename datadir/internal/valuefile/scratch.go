@@ -8,7 +8,6 @@ import (
 	"sync"
 	"weak"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/vfs"
@@ -205,7 +204,7 @@ func (s *Scratch) Export(files []cold.FileInfo, to Folder) error {
 		if err := to.adopt(f); err != nil {
 			return err
 		}
-		if found := atomicptr.Load(&f.damage); found != nil {
+		if found := f.damage.Load(); found != nil {
 			return found.cause
 		}
 	}
@@ -223,7 +222,7 @@ func (f Folder) Share(files []cold.FileInfo, to Folder) error {
 			return err
 		}
 		err = to.adopt(from)
-		_ = atomicptr.Load(&from.descriptor).Close()
+		_ = from.descriptor.Load().Close()
 		if err != nil {
 			return err
 		}
@@ -234,7 +233,7 @@ func (f Folder) Share(files []cold.FileInfo, to Folder) error {
 // adopt links or copies a file into the folder, without an fsync of the directory.
 func (f Folder) adopt(from *file) error {
 	path := Path(f.Dir, from.info.ID)
-	if original, open := atomicptr.Load(&from.descriptor).handle.(vfs.File); open && !from.created && vfs.IsReal(original) {
+	if original, open := from.descriptor.Load().handle.(vfs.File); open && !from.created && vfs.IsReal(original) {
 		if err := os.Link(from.path, path); err == nil {
 			return original.Sync() // somebody may have just copied it
 		}

@@ -1,7 +1,6 @@
 package valuefile
 
 import (
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
 )
@@ -57,7 +56,7 @@ func (in *Incoming) Finish() error {
 		return err
 	}
 	if f := in.disk.lookup(in.info.ID); f != nil {
-		atomicptr.Store(&f.damage, nil)
+		f.damage.Store(nil)
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/vfs"
 )
 
@@ -84,6 +83,6 @@ func (unopened) Close() error                 { return nil }
 
 // isOpen reports whether the file has a descriptor of its own.
 func (f *file) isOpen() bool {
-	_, byName := atomicptr.Load(&f.descriptor).handle.(unopened)
+	_, byName := f.descriptor.Load().handle.(unopened)
 	return !byName
 }

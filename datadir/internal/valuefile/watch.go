@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"syscall"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
@@ -44,7 +43,7 @@ func (d *Disk) Check(all bool) error {
 		if err == nil && mayVerify > 0 && f.touched(stat) {
 			mayVerify--
 			err = d.verify(d.FS, f)
-			atomicptr.Load(&f.descriptor).verified = stat
+			f.descriptor.Load().verified = stat
 		}
 		if err := cmp.Or(err, f.abandoned()); err != nil && d.lookup(f.info.ID) == f {
 			return err
@@ -69,7 +68,7 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := atomicptr.Load(&f.descriptor).Stat()
+	own, err := f.descriptor.Load().Stat()
 	if err == nil && !vfs.SameFile(own, named) {
 		return nil, &LostError{f.path, "another file has replaced it"}
 	}
@@ -78,13 +77,13 @@ func (d *Disk) statOwn(f *file) (fs.FileInfo, error) {
 
 // touched reports whether somebody may have changed a file that counts as sound.
 func (f *file) touched(now fs.FileInfo) bool {
-	before := atomicptr.Load(&f.descriptor).verified
+	before := f.descriptor.Load().verified
 	return !f.Damaged() && (before == nil || now.Size() != before.Size() || !now.ModTime().Equal(before.ModTime()))
 }
 
 // abandoned returns the damage of a file that only a snapshot needs. A new snapshot repairs it.
 func (f *file) abandoned() error {
-	if found := atomicptr.Load(&f.damage); found != nil && !found.inUse && f.uses.Load() == 0 {
+	if found := f.damage.Load(); found != nil && !found.inUse && f.uses.Load() == 0 {
 		return &LostError{f.path, found.cause.Error()}
 	}
 	return nil
@@ -131,7 +130,7 @@ type Status struct {
 func (d *Disk) Status() (s Status) {
 	for _, f := range d.files() {
 		s.Bytes += f.info.Size
-		if found := atomicptr.Load(&f.damage); found != nil && s.Damage == nil {
+		if found := f.damage.Load(); found != nil && s.Damage == nil {
 			s.Damage = found.cause
 		}
 	}

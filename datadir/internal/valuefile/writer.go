@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/cold"
 	"diskv/internal/sys/vfs"
 )
@@ -81,7 +80,7 @@ func (f Folder) copyOf(from *file) (*output, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = io.CopyBuffer(to, io.NewSectionReader(atomicptr.Load(&from.descriptor), 0, from.info.Size), make([]byte, ioBytes))
+	_, err = io.CopyBuffer(to, io.NewSectionReader(from.descriptor.Load(), 0, from.info.Size), make([]byte, ioBytes))
 	if err == nil {
 		err = to.secure(from.info)
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // databases are the databases of a selector, as in Valkey 9.1. The zero value allows all.
@@ -42,7 +40,7 @@ func (d *databases) apply(rule string) string {
 		}
 		numbers = append(numbers, int(n))
 	}
-	anysort.Values(numbers)
+	slices.Sort(numbers)
 	*d = databases{limited: true, numbers: slices.Compact(numbers)}
 	return ""
 }

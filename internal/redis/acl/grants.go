@@ -3,8 +3,6 @@ package acl
 import (
 	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // Grants describes the calls of a command that a user may make, without regard to the wording of its rules. Each text has the keys,
@@ -13,7 +11,7 @@ func (u *User) Grants(c *Command) (all []string) {
 	for i := range u.selectors {
 		s := &u.selectors[i]
 		scope := slices.Concat(s.keyRules("~"), s.channelRules(), s.databases.rules())
-		anysort.Values(scope)
+		slices.Sort(scope)
 		text := strings.Join(scope, " ")
 		if s.runs(c, nil) {
 			all = append(all, text)
@@ -25,7 +23,7 @@ func (u *User) Grants(c *Command) (all []string) {
 			}
 		}
 	}
-	anysort.Values(all)
+	slices.Sort(all)
 	return slices.Compact(all)
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 )
 
@@ -122,7 +121,7 @@ func (ask Server) FindAliases(all []Info, known []Definition) error {
 			name := text(entries(reply)["index_name"])
 			if at := slices.IndexFunc(all, func(i Info) bool { return hides(i) && i.Name == name }); at >= 0 && name != alias {
 				all[at].Aliases = append(all[at].Aliases, alias)
-				anysort.Values(all[at].Aliases)
+				slices.Sort(all[at].Aliases)
 			}
 		}
 	}

@@ -3,11 +3,11 @@ package indexdef
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 )
 
@@ -143,7 +143,7 @@ func (i *Info) readOptions(top table) {
 		for at := range words {
 			words[at] = strings.ToLower(words[at])
 		}
-		anysort.Values(words)
+		slices.Sort(words)
 		if own && strings.Join(words, " ") != usualStopWords {
 			i.add(counted("STOPWORDS", slices.Compact(words))...)
 		}
@@ -239,7 +239,7 @@ func (i *Info) readVector(name string, f table) {
 
 // loseRest names the entries that nobody has taken. They may be options of a later release, or mere statistics.
 func (i *Info) loseRest(t table, owner string, except ...string) {
-	for _, name := range anysort.Keys(t) {
+	for _, name := range slices.Sorted(maps.Keys(t)) {
 		if !slices.Contains(except, name) {
 			i.Lost = append(i.Lost, fmt.Sprintf("the unknown property %.64q%s is left out", name, owner))
 		}
@@ -277,7 +277,7 @@ func texts(v resp.Value) (all []string) {
 	return all
 }
 
-func sortedTexts(v resp.Value) []string { return anysort.Copy(texts(v)) }
+func sortedTexts(v resp.Value) []string { return slices.Sorted(slices.Values(texts(v))) }
 
 // number gives a weight or a score the same digits, whatever precision the server has.
 func number(s string) string {

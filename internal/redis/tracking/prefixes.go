@@ -5,8 +5,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // prefixTable serves the clients that track all keys with a prefix (BCAST). Each prefix
@@ -53,7 +51,7 @@ func (tr *Tracker) CheckPrefixes(added []string) (refusal string) {
 		return fmt.Sprintf("ERR a client can track %d prefixes of %d bytes at most", maxOwnPrefixes, maxPrefix)
 	}
 	// If any two overlap, two neighbours in sorted order do.
-	all := anysort.Copy(slices.Concat(tr.prefixes, added))
+	all := slices.Sorted(slices.Values(slices.Concat(tr.prefixes, added)))
 	for i := 1; i < len(all); i++ {
 		if strings.HasPrefix(all[i], all[i-1]) {
 			return tr.overlap(added, all[i-1], all[i])

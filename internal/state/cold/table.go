@@ -2,9 +2,10 @@ package cold
 
 import (
 	"encoding/binary"
+	"maps"
 	"math"
+	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/record"
 	"diskv/internal/wire"
 )
@@ -13,7 +14,7 @@ import (
 type Table map[uint32]File
 
 // Numbers returns the numbers in ascending order.
-func (t Table) Numbers() []uint32 { return anysort.Keys(t) }
+func (t Table) Numbers() []uint32 { return slices.Sorted(maps.Keys(t)) }
 
 // RecordKind is the kind of the record that names the files of a snapshot. It is the second record, if there are any:
 //

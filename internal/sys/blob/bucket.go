@@ -8,13 +8,12 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
-
-	"diskv/internal/anysort"
 )
 
 const (
@@ -154,7 +153,7 @@ func (b bucket) List(ctx context.Context, prefix string) ([]Object, error) {
 	if err != nil {
 		return nil, err
 	}
-	anysort.Func(objects, byName)
+	slices.SortFunc(objects, byName)
 	return b.complete(ctx, prefix, objects)
 }
 

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/sys/input"
 )
 
@@ -20,8 +20,8 @@ import (
 // error of the request. Without such an agent the bucket may be a public one, so the request goes out, and a denial tells
 // what each source has said.
 type keySearch struct {
-	found credentials.Provider // of the present credentials, or nil; minio's lock guards it
-	lack  atomicptr.To[string] // why the last search has found none, or nil
+	found credentials.Provider   // of the present credentials, or nil; minio's lock guards it
+	lack  atomic.Pointer[string] // why the last search has found none, or nil
 }
 
 // agentVariables each name an agent that provides credentials, in the order in which minio looks at them.
@@ -64,7 +64,7 @@ func (k *keySearch) RetrieveWithCredContext(c *credentials.CredContext) (credent
 			reason = oneLine(err.Error()) // never wrapped: a missing token file would pass for a missing object
 		case hasID && hasSecret:
 			k.found = source.provider
-			atomicptr.Store(&k.lack, nil)
+			k.lack.Store(nil)
 			return v, nil
 		case hasID || hasSecret:
 			return credentials.Value{}, fmt.Errorf("%s has only half of a key for S3: give both the access key id and the secret access key", source.name)
@@ -74,7 +74,7 @@ func (k *keySearch) RetrieveWithCredContext(c *credentials.CredContext) (credent
 		}
 		reasons = append(reasons, source.name+": "+reason)
 	}
-	atomicptr.Store(&k.lack, new(strings.Join(reasons, "; ")))
+	k.lack.Store(new(strings.Join(reasons, "; ")))
 	return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 }
 

@@ -9,10 +9,10 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/vfs"
 )
 
@@ -93,7 +93,7 @@ func (d directory) Get(ctx context.Context, name string) (io.ReadCloser, error) 
 
 func (d directory) List(ctx context.Context, prefix string) ([]Object, error) {
 	objects, err := d.appendObjects(ctx, nil, "", prefix)
-	anysort.Func(objects, byName)
+	slices.SortFunc(objects, byName)
 	return objects, err
 }
 

@@ -10,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"diskv/internal/anysort"
 )
 
 // Not every store behind the protocol of S3 lists as S3 does. Some list in another order than that of
@@ -77,7 +75,7 @@ func (l *listings) lacking(root, prefix string, listed []Object) (objects []Obje
 // complete adds the recent objects to a sorted listing. Somebody may have deleted an object, so a read must confirm it.
 func (b bucket) complete(ctx context.Context, prefix string, listed []Object) ([]Object, error) {
 	recent := b.listings.lacking(b.prefix, prefix, listed)
-	anysort.Func(recent, byName)
+	slices.SortFunc(recent, byName)
 	for _, o := range recent {
 		at, _ := slices.BinarySearchFunc(listed, o, byName)
 		body, err := b.Get(ctx, o.Name)

@@ -9,8 +9,6 @@ import (
 	"unicode"
 
 	"github.com/minio/minio-go/v7"
-
-	"diskv/internal/atomicptr"
 )
 
 // refusal is an error reply of S3 with the next step.
@@ -52,7 +50,7 @@ func (b bucket) explain(op, name string, err error) error {
 // advice returns the next step after a reply. It does not guess for an unknown code.
 func (b bucket) advice(reply minio.ErrorResponse) string {
 	denied := reply.StatusCode == http.StatusForbidden || reply.StatusCode == http.StatusUnauthorized
-	if why := atomicptr.Load(&b.keys.lack); why != nil && denied {
+	if why := b.keys.lack.Load(); why != nil && denied {
 		return "the request had no credentials (" + *why + "): set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or fix one of these sources"
 	}
 	switch reply.Code {

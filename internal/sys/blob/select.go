@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/vfs"
 )
 
@@ -50,7 +49,7 @@ func (s *selection) isFull() bool { return s.Limit > 0 && len(s.objects) >= s.Li
 
 // trim sorts the objects, and drops those beyond the limit.
 func (s *selection) trim() {
-	anysort.Func(s.objects, byName)
+	slices.SortFunc(s.objects, byName)
 	if s.isFull() {
 		s.objects = s.objects[:s.Limit]
 		s.bound = s.objects[s.Limit-1].Name
@@ -148,7 +147,7 @@ func (b bucket) Folders(ctx context.Context, prefix string) (names []string, _ e
 			return len(names) == known && !isBeyond(o.Name, prefix)
 		}, func() {})
 		if err != nil || len(names) == known || !b.Seeks() {
-			return anysort.Copy(names), err
+			return slices.Sorted(slices.Values(names)), err
 		}
 		l.from = names[len(names)-1] + "/~" // no name of an archive begins like that
 	}

@@ -4,9 +4,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"slices"
 	"time"
-
-	"diskv/internal/anysort"
 )
 
 // A certificate expires soon in the last fifth of its life, but at most for three weeks. Automatic
@@ -50,7 +49,7 @@ func lifetimesOf(config *tls.Config, c contents) (all []lifetime) {
 	if authority != nil {
 		all = append(all, lifetime{authority.NotBefore, authority.NotAfter, "--tls-ca-file", authority})
 	}
-	anysort.Stable(all, func(a, b lifetime) int { return a.until.Compare(b.until) })
+	slices.SortStableFunc(all, func(a, b lifetime) int { return a.until.Compare(b.until) })
 	return all
 }
 

@@ -10,14 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // Dirs returns the directories that may show the cgroup of a process and its parents. pid may be "self".
 func Dirs(root fs.FS, pid string) []string {
 	dirs := dirsIn(root, pid, slices.Concat(usualMounts, listedMounts(root)))
-	anysort.Values(dirs)
+	slices.Sort(dirs)
 	return slices.Compact(dirs)
 }
 

@@ -14,7 +14,6 @@ import (
 
 	"filippo.io/age"
 
-	"diskv/internal/anysort"
 	"diskv/internal/sys/input"
 )
 
@@ -68,7 +67,7 @@ func ParsePublicKeys(text string) (PublicKeys, error) {
 			return "", fmt.Errorf("key %d is no public key of age, or has a typo: give the word beginning with %s that diskvctl backup keygen has printed", i+1, publicPrefix)
 		}
 	}
-	anysort.Values(words)
+	slices.Sort(words)
 	keys := PublicKeys(strings.Join(slices.Compact(words), ","))
 	if keys == "" { // as from "$OLD,$NEW" with unset variables
 		return "", errors.New(`the list has no key: give a public key, or "" to turn encryption off`)

@@ -2,12 +2,11 @@ package vfs
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // SectorSize is the unit of atomic writes over old data, in bytes.
@@ -124,7 +123,7 @@ func (m *Mem) unsynced() []int {
 			out = append(out, c.seq)
 		}
 	}
-	anysort.Values(out)
+	slices.Sort(out)
 	return slices.Compact(out)
 }
 
@@ -174,7 +173,7 @@ func (c *cut) survivor(old *node) *node {
 	default:
 		c.applySectors(&n.medium, old.pending)
 	}
-	for _, name := range anysort.Keys(n.medium.names) {
+	for _, name := range slices.Sorted(maps.Keys(n.medium.names)) {
 		n.medium.names[name] = c.survivor(n.medium.names[name])
 	}
 	n.cache = n.medium.clone()
@@ -225,7 +224,7 @@ func (c *cut) applySectors(file *content, changes []change) {
 			off = end
 		}
 	}
-	for _, s := range anysort.Keys(sectors) {
+	for _, s := range slices.Sorted(maps.Keys(sectors)) {
 		file.apply(sectors[s][:c.rng.IntN(len(sectors[s])+1)]...)
 	}
 	if c.kind == Torn || c.rng.IntN(3) == 0 {

@@ -2,14 +2,13 @@ package vfs
 
 import (
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"syscall"
-
-	"diskv/internal/anysort"
 )
 
 // Mem is a disk in memory that can lose power. It uses no clock, and no randomness except
@@ -162,7 +161,7 @@ func (m *Mem) Stat(path string) (info fs.FileInfo, err error) {
 // ReadDir implements [FS].
 func (m *Mem) ReadDir(path string) (entries []fs.DirEntry, err error) {
 	err = m.inDir("read directory", path, func(dir *node) {
-		for _, name := range anysort.Keys(dir.cache.names) {
+		for _, name := range slices.Sorted(maps.Keys(dir.cache.names)) {
 			entries = append(entries, fs.FileInfoToDirEntry(dir.cache.names[name].info(name)))
 		}
 	})

@@ -2,11 +2,10 @@ package vfs
 
 import (
 	"iter"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"diskv/internal/anysort"
 )
 
 // NewRecorder returns an empty disk that records all its changes. A test runs its workload
@@ -74,7 +73,7 @@ func (t Tree) read(fsys FS, root, dir string) error {
 // Write durably writes the tree into dir, and creates dir if necessary.
 func (t Tree) Write(fsys FS, dir string) error {
 	err := MkdirAll(fsys, dir)
-	for _, name := range anysort.Keys(t) {
+	for _, name := range slices.Sorted(maps.Keys(t)) {
 		switch path := filepath.Join(dir, name); {
 		case err != nil:
 			return err

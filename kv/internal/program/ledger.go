@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/ordered"
 	"diskv/internal/redis/script"
 	"diskv/internal/release"
@@ -174,7 +173,7 @@ func (l *ledger) trim() (visited int) {
 	}
 	all := l.all(libraryDeleted)
 	deletions := slices.DeleteFunc(all, func(e *ledgerEntry) bool { return e.kind != libraryDeleted })
-	anysort.Stable(deletions, func(a, b *ledgerEntry) int { return a.stamp.compare(b.stamp) })
+	slices.SortStableFunc(deletions, func(a, b *ledgerEntry) int { return a.stamp.compare(b.stamp) })
 	for _, e := range deletions[:len(deletions)-maxDeletions] {
 		l.forget(e)
 	}
@@ -206,7 +205,7 @@ func (p *Set) installLibraries() (visited int) {
 		}
 		return 0
 	}
-	anysort.Stable(all, func(a, b *ledgerEntry) int { return cmp.Or(b.stamp.compare(a.stamp), foreign(a)-foreign(b)) })
+	slices.SortStableFunc(all, func(a, b *ledgerEntry) int { return cmp.Or(b.stamp.compare(a.stamp), foreign(a)-foreign(b)) })
 	p.flushLibraries()
 	for _, e := range all {
 		visited += len(e.library.Functions)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/shard"
 )
 
@@ -152,7 +151,7 @@ func (l *Ledger) trim() {
 	if len(deletions) <= MaxDeletions {
 		return
 	}
-	anysort.Stable(deletions, func(a, b *entry) int { return cmp.Compare(a.Date, b.Date) })
+	slices.SortStableFunc(deletions, func(a, b *entry) int { return cmp.Compare(a.Date, b.Date) })
 	dropped := make(map[*entry]bool)
 	for _, e := range deletions[:len(deletions)-MaxDeletions] {
 		dropped[e], l.bytes, l.forgotten = true, l.bytes-e.size(), max(l.forgotten, e.Date)
@@ -164,7 +163,7 @@ func (l *Ledger) trim() {
 // the version that they reach.
 func (l *Ledger) After(version uint64, bytes int) (encoded []byte, last uint64, more bool) {
 	later := slices.DeleteFunc(slices.Clone(l.entries), func(e *entry) bool { return e.number <= version })
-	anysort.Func(later, func(a, b *entry) int { return cmp.Compare(a.number, b.number) })
+	slices.SortFunc(later, func(a, b *entry) int { return cmp.Compare(a.number, b.number) })
 	for _, e := range later {
 		if len(encoded) >= bytes {
 			return encoded, e.number - 1, true

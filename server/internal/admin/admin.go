@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/sys/iolock"
@@ -115,7 +114,7 @@ type Service struct {
 	texts   byName // values of remembered settings
 	changed byName // has an empty text for each setting that CONFIG SET has changed
 
-	vainWait atomicptr.To[vainWait] // the last one of CONFIG GET; nil after an answer of a leader
+	vainWait atomic.Pointer[vainWait] // the last one of CONFIG GET; nil after an answer of a leader
 
 	loop      stats.LoopMeter
 	speed     speedometer
@@ -125,9 +124,9 @@ type Service struct {
 	backups    atomic.Int64  // running
 	lending    chan struct{} // has an element for each DISKV.BACKUP FILE at work
 	confirmed  confirmation
-	staleSince atomic.Int64              // Unix time of a stale file of Redis at the last look; 0: none
-	failing    atomicptr.To[atomic.Bool] // set during a FAILOVER, and true after its ABORT
-	inspecting iolock.Mutex              // held while DEBUG reads an image
+	staleSince atomic.Int64                // Unix time of a stale file of Redis at the last look; 0: none
+	failing    atomic.Pointer[atomic.Bool] // set during a FAILOVER, and true after its ABORT
+	inspecting iolock.Mutex                // held while DEBUG reads an image
 
 	claimed [paxos.MaxReplicas]time.Time // when a starting member first asked for each place; the event loop owns it
 }

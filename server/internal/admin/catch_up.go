@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/settingdef"
 	"diskv/replica"
 	"diskv/server/route"
@@ -127,12 +126,12 @@ func (s *Service) awaitSettings(shared []*setting) (ofLeader map[string]string, 
 		now, v := s.Node.Uptime(), s.Router.View()
 		switch {
 		case err == nil:
-			atomicptr.Store(&s.vainWait, nil)
+			s.vainWait.Store(nil)
 			return ofLeader, nil
-		case atomicptr.Load(&s.vainWait).spares(now, v):
+		case s.vainWait.Load().spares(now, v):
 			return nil, err
 		case now >= end:
-			atomicptr.Store(&s.vainWait, &vainWait{endedAt: now, view: v})
+			s.vainWait.Store(&vainWait{endedAt: now, view: v})
 			return nil, err
 		}
 	}

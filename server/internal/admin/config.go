@@ -2,9 +2,10 @@ package admin
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/settingdef"
@@ -47,7 +48,7 @@ func (s *Service) configGet(c Conn, args [][]byte) {
 		return
 	}
 	out := resp.AppendMap(nil, len(found))
-	for _, name := range anysort.Keys(found) {
+	for _, name := range slices.Sorted(maps.Keys(found)) {
 		value, told := ofLeader[found[name].name]
 		if !told {
 			value = found[name].get(s)

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"unicode"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/oncall"
@@ -145,7 +144,7 @@ var outputClasses = [...][]string{settings.Normal: {"normal"}, settings.Replica:
 func getOutputLimits(s *Service) string {
 	var classes []string
 	for class, names := range outputClasses {
-		l := atomicptr.Load(&s.Settings.Output[class])
+		l := s.Settings.Output[class].Load()
 		classes = append(classes, fmt.Sprintf("%s %d %d %d", names[0], l.Hard, l.Soft, l.Seconds))
 	}
 	return strings.Join(classes, " ")
@@ -174,7 +173,7 @@ func setOutputLimits(s *Service, value []byte) (apply func(), wrong string) {
 	}
 	return func() {
 		for class, l := range limits {
-			atomicptr.Store(&s.Settings.Output[class], l)
+			s.Settings.Output[class].Store(l)
 		}
 	}, ""
 }

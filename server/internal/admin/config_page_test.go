@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/anysort"
 	"diskv/internal/state/settingdef"
 )
 
@@ -134,7 +133,7 @@ func listOnPage(all []setting) string {
 		}
 		names = append(names, name)
 	}
-	anysort.Values(names)
+	slices.Sort(names)
 	var lines []string
 	for line := range slices.Chunk(names, 4) {
 		lines = append(lines, strings.Join(line, ", "))

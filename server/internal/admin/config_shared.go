@@ -5,14 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
-	"diskv/internal/anysort"
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/vfs"
@@ -52,9 +51,9 @@ const standaloneReplies = "standalone-replies"
 // note is the state of noteFile.
 type note struct {
 	mu       sync.Mutex
-	digests  map[string]string     // by key
-	pending  atomicptr.To[[]entry] // not yet applied; nil: none
-	ignored  atomicptr.To[ignoredLines]
+	digests  map[string]string       // by key
+	pending  atomic.Pointer[[]entry] // not yet applied; nil: none
+	ignored  atomic.Pointer[ignoredLines]
 	sharedAt atomic.Int64 // uptime at which they were applied; 0: there were none
 }
 
@@ -100,7 +99,7 @@ func (s *Service) readNote() {
 	}
 	var pending []entry
 	hasFiles := s.opts.ConfigFile != "" || s.opts.ACLFile != "" || len(s.opts.Directives) > 0
-	for _, key := range anysort.Keys(n.digests) {
+	for _, key := range slices.Sorted(maps.Keys(n.digests)) {
 		gone := !slices.ContainsFunc(s.file.shared, func(e entry) bool { return e.key == key })
 		if gone && (hasFiles || strings.HasPrefix(key, userKey)) {
 			pending = append(pending, removal(key))
@@ -112,7 +111,7 @@ func (s *Service) readNote() {
 		}
 	}
 	if len(pending) > 0 {
-		atomicptr.Store(&n.pending, &pending)
+		n.pending.Store(&pending)
 	}
 }
 
@@ -153,7 +152,7 @@ func (s *Service) disk() vfs.FS {
 // writeNote stores the note. The caller holds its mutex.
 func (s *Service) writeNote() {
 	var content []byte
-	for _, key := range anysort.Keys(s.note.digests) {
+	for _, key := range slices.Sorted(maps.Keys(s.note.digests)) {
 		content = fmt.Appendf(content, "%s %s\n", key, s.note.digests[key])
 	}
 	if err := vfs.WriteFile(s.disk(), s.notePath(), content); err != nil {
@@ -162,11 +161,11 @@ func (s *Service) writeNote() {
 }
 
 // Pending reports whether the group has yet to get anything from the member's files.
-func (s *Service) Pending() bool { return atomicptr.Load(&s.note.pending) != nil }
+func (s *Service) Pending() bool { return s.note.pending.Load() != nil }
 
 // Foresee returns the users as they will be after that. Any goroutine may call it.
 func (s *Service) Foresee(users *acl.Users) *acl.Users {
-	if entries := atomicptr.Load(&s.note.pending); entries != nil {
+	if entries := s.note.pending.Load(); entries != nil {
 		return edited(users, *entries)
 	}
 	return users
@@ -186,7 +185,7 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 	n := &s.note
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if pending := atomicptr.Load(&n.pending); pending != nil {
+	if pending := n.pending.Load(); pending != nil {
 		var applied []entry
 		defer func() { s.reportChanges(applied) }()
 		for _, e := range *pending {
@@ -211,11 +210,11 @@ func (s *Service) Share(lostDisk bool, users func() *acl.Users, execute func([][
 			}
 		}
 		if lostDisk {
-			atomicptr.Store(&n.ignored, &ignoredLines{entries: slices.DeleteFunc(slices.Clone(*pending), func(e entry) bool { return e.gone || s.holds(e, users()) }), users: users})
+			n.ignored.Store(&ignoredLines{entries: slices.DeleteFunc(slices.Clone(*pending), func(e entry) bool { return e.gone || s.holds(e, users()) }), users: users})
 		}
 		s.writeNote()
 		n.sharedAt.Store(int64(s.Node.Uptime()))
-		atomicptr.Store(&n.pending, nil)
+		n.pending.Store(nil)
 	}
 	var differing []string
 	for _, e := range s.file.shared {

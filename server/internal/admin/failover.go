@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
@@ -94,7 +93,7 @@ func (s *Service) failover(c Conn, args [][]byte) {
 }
 
 func (s *Service) abortFailover(c Conn) {
-	aborted := atomicptr.Load(&s.failing)
+	aborted := s.failing.Load()
 	if aborted == nil {
 		c.Fail("ERR No failover in progress.")
 		return
@@ -113,10 +112,10 @@ func (s *Service) MoveLeader(c Conn, v *route.View, target paxos.Members, timeou
 		return refusal
 	}
 	aborted := new(atomic.Bool)
-	if !atomicptr.CompareAndSwap(&s.failing, nil, aborted) {
+	if !s.failing.CompareAndSwap(nil, aborted) {
 		return "ERR FAILOVER already in progress."
 	}
-	defer atomicptr.Store(&s.failing, nil)
+	defer s.failing.Store(nil)
 	words := arguments("LEADER", "FROM", fmt.Sprint(v.Leader))
 	for id := range target.All() {
 		words = arguments("LEADER", "TO", fmt.Sprint(id))

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
@@ -237,7 +236,7 @@ func (s *Service) infoOptions(w *strings.Builder, st node.Status) {
 			stored = append(stored, o.String())
 		}
 	}
-	if ignored := atomicptr.Load(&s.note.ignored).names(s); len(ignored) > 0 {
+	if ignored := s.note.ignored.Load().names(s); len(ignored) > 0 {
 		field(w, "config_lines_ignored", strings.Join(ignored, " "))
 	}
 	field(w, "options_stored", strings.Join(stored, " "))

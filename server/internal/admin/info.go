@@ -13,7 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/release"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/vfs"
@@ -119,7 +118,7 @@ func infoDeletions(w *strings.Builder, st *node.Status, c Conn) {
 	if len(fields) > 0 && c != nil {
 		maps.Copy(fields, monitor.CulpritsOf(st).Only(c.May("client", "list"), c.May("slowlog", "get")))
 	}
-	for _, name := range anysort.Keys(fields) {
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		field(w, name, fields[name])
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
@@ -59,7 +58,7 @@ func (s *Service) infoFeed(w *strings.Builder, st node.Status) {
 	}
 	lacking(w, "replicas_waiting_psync") // of a copy over a second connection
 	state := "no-failover"
-	if atomicptr.Load(&s.failing) != nil {
+	if s.failing.Load() != nil {
 		state = "failover-in-progress"
 	}
 	field(w, "master_failover_state", state)

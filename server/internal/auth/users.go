@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/paxos"
@@ -58,11 +57,11 @@ type Users struct {
 	ended    <-chan struct{} // the event loop
 	ready    func() bool     // the member leads, or follows a leader
 
-	roster  atomicptr.To[Roster] // replaced by the loop
-	leading atomic.Bool          // this member leads, and has applied all edits of earlier leaders
-	lost    bool                 // the member has been without its disk since its start; used by the loop
-	sharing bool                 // the edits of the member's files are on their way; used by the loop
-	seeded  time.Duration        // uptime of the next proposal of the first password; used by the loop
+	roster  atomic.Pointer[Roster] // replaced by the loop
+	leading atomic.Bool            // this member leads, and has applied all edits of earlier leaders
+	lost    bool                   // the member has been without its disk since its start; used by the loop
+	sharing bool                   // the edits of the member's files are on their way; used by the loop
+	seeded  time.Duration          // uptime of the next proposal of the first password; used by the loop
 
 	questions    questions
 	passwordFile fileReading
@@ -73,7 +72,7 @@ var errNoSecret = errors.New("the default user of this group is restricted, but 
 	"start all members with the same --cluster-secret-file")
 
 // Roster returns the present users. It never blocks.
-func (u *Users) Roster() *Roster { return atomicptr.Load(&u.roster) }
+func (u *Users) Roster() *Roster { return u.roster.Load() }
 
 // publish replaces the roster.
 func (u *Users) publish(applied *acl.Users, loaded bool) {
@@ -91,7 +90,7 @@ func (u *Users) publish(applied *acl.Users, loaded bool) {
 	} else if u.opts.Password != "" {
 		next.Users = next.WithFirstPassword(acl.Hash(u.opts.Password))
 	}
-	old := atomicptr.Swap(&u.roster, next)
+	old := u.roster.Swap(next)
 	if old != nil {
 		close(old.replaced)
 	}

@@ -1,7 +1,5 @@
 package conn
 
-import "diskv/internal/atomicptr"
-
 // A blocked client nearly always stays silent, and a goroutine that only waits for its socket would take a stack and two wake-ups.
 // So the poller watches that socket, and starts the goroutine at the first event. The client's own goroutine stays the owner.
 
@@ -13,7 +11,7 @@ func (l *polling) goWhenHeard(task func()) (disarm func() (begun bool)) {
 		go task()
 		return func() bool { return true }
 	}
-	atomicptr.Store(&l.alarm, &task)
+	l.alarm.Store(&task)
 	if l.recalled.Load() || l.conn.pool.stopping.Load() {
 		l.ring()
 	} else if err := l.poller.add(l); err != nil {
@@ -21,13 +19,13 @@ func (l *polling) goWhenHeard(task func()) (disarm func() (begun bool)) {
 	}
 	return func() bool {
 		l.poller.remove(l)
-		return atomicptr.Swap(&l.alarm, nil) == nil
+		return l.alarm.Swap(nil) == nil
 	}
 }
 
 // ring starts the task of goWhenHeard, if one waits. Any goroutine may call it.
 func (l *polling) ring() {
-	if task := atomicptr.Swap(&l.alarm, nil); task != nil {
+	if task := l.alarm.Swap(nil); task != nil {
 		go (*task)()
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/sys/host"
 	"diskv/server/node"
@@ -97,9 +96,9 @@ type Conn struct {
 	fd                int
 	heard             atomic.Int64 // latest read or write, in ns since since
 	bytesIn, bytesOut atomic.Int64
-	closed            atomic.Bool          // by this member
-	leaving           atomic.Bool          // see leaving.go
-	token             atomicptr.To[string] // of a relay; nil: none
+	closed            atomic.Bool            // by this member
+	leaving           atomic.Bool            // see leaving.go
+	token             atomic.Pointer[string] // of a relay; nil: none
 	role              toldRole
 	released          chan struct{}
 }

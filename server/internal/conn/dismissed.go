@@ -3,7 +3,6 @@ package conn
 import (
 	"sync"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/relay"
 )
 
@@ -41,7 +40,7 @@ func (c *Conn) BeginRelay(token string) bool {
 		return false
 	}
 	c.pool.relays.remove(c)
-	atomicptr.Store(&c.token, &token)
+	c.token.Store(&token)
 	c.pool.relays.add(token, c)
 	c.In.reader.AllowPrefix(relay.MaxPrefixArgs, relay.MaxPrefixBytes)
 	return true
@@ -49,7 +48,7 @@ func (c *Conn) BeginRelay(token string) bool {
 
 // Dismiss keeps a proxy from resuming the connection after its end. Any goroutine may call it.
 func (c *Conn) Dismiss() {
-	if token := atomicptr.Load(&c.token); token != nil {
+	if token := c.token.Load(); token != nil {
 		c.pool.dismissed.add(*token)
 	}
 }

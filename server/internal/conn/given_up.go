@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/relay"
 	"diskv/server/transport"
 )
@@ -38,7 +37,7 @@ func (p *Pool) NoteOutage(now time.Duration) (next time.Duration) {
 }
 
 // Outage returns a channel that closes at the next look during an outage.
-func (p *Pool) Outage() <-chan struct{} { return *atomicptr.Load(&p.nextLook) }
+func (p *Pool) Outage() <-chan struct{} { return *p.nextLook.Load() }
 
 // WatchEndInOutage reads ahead until stop is called. The end of a long pipeline arrives only behind all its bytes.
 func (in *Input) WatchEndInOutage() (stop func()) {
@@ -50,7 +49,7 @@ func (in *Input) WatchEndInOutage() (stop func()) {
 
 // markWaiting marks the clients that have waited for long.
 func (p *Pool) markWaiting() {
-	close(*atomicptr.Swap(&p.nextLook, new(make(chan struct{}))))
+	close(*p.nextLook.Swap(new(make(chan struct{}))))
 	for _, c := range p.all() {
 		if t := c.service.Traits(); c.awaitsInput() || t.Waiting || t.Member || c.Gone() {
 			continue

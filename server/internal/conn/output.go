@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/server/internal/settings"
 	"diskv/server/transport"
@@ -27,7 +26,7 @@ type Output struct {
 	detached bool // see detached.go
 	torn     bool // a write has failed, so the client would take further bytes for the rest of its reply; guarded by pushes.sending
 
-	beforeWrite atomicptr.To[func()] // runs once
+	beforeWrite atomic.Pointer[func()] // runs once
 
 	unsent  atomic.Int64 // the client's part of [Env.Unsent]
 	owed    atomic.Int64 // its part of [Pool.Owed]
@@ -149,11 +148,11 @@ func (o *Output) trySend() bool {
 
 // BeforeNextWrite keeps all further replies and messages from the client until wait has returned. Of several
 // calls before one write, the last one counts. It never blocks, and the wait may begin at once.
-func (c *Conn) BeforeNextWrite(wait func()) { atomicptr.Store(&c.Out.beforeWrite, &wait) }
+func (c *Conn) BeforeNextWrite(wait func()) { c.Out.beforeWrite.Store(&wait) }
 
 func (o *Output) prepareWrite() {
-	if atomicptr.Load(&o.beforeWrite) != nil {
-		wait := *atomicptr.Swap(&o.beforeWrite, nil)
+	if o.beforeWrite.Load() != nil {
+		wait := *o.beforeWrite.Swap(nil)
 		wait()
 	}
 }
@@ -230,7 +229,7 @@ func (o *Output) Pin(bytes int64) { o.pinned.Store(bytes) }
 // DropOversized disconnects the client if replies of this size reach the hard limit of normal
 // clients, and reports whether it did.
 func (o *Output) DropOversized(bytes int) bool {
-	if !atomicptr.Load(&o.pool.Settings.Output[settings.Normal]).Exceeded(int64(bytes)) || o.conn.service.Traits().Subscribed || o.conn.service.Traits().Member {
+	if !o.pool.Settings.Output[settings.Normal].Load().Exceeded(int64(bytes)) || o.conn.service.Traits().Subscribed || o.conn.service.Traits().Member {
 		return false
 	}
 	o.conn.dropSlow()

@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"diskv/internal/atomicptr"
 	"diskv/server/transport"
 )
 
@@ -28,8 +27,8 @@ type polling struct {
 	back   chan struct{} // capacity 1
 
 	state    atomic.Uint32
-	recalled atomic.Bool          // the client stays with its goroutine from now on
-	alarm    atomicptr.To[func()] // the task of goWhenHeard; nil: none waits
+	recalled atomic.Bool            // the client stays with its goroutine from now on
+	alarm    atomic.Pointer[func()] // the task of goWhenHeard; nil: none waits
 
 	// now is the uptime at the poller's last look at the clock, which serves all commands that it
 	// parses then. It is 0 while the client's goroutine is the owner.

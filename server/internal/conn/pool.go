@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/sizing"
@@ -72,11 +71,11 @@ type Pool struct {
 	spool      spool
 	pushed     *push.Memory
 	congested  atomic.Bool
-	congestion chan struct{}               // announces a change of congested; capacity 1
-	nextLook   atomicptr.To[chan struct{}] // see Outage
-	outage     chan struct{}               // asks the sweeper for markWaiting; capacity 1
-	markAt     time.Duration               // uptime of the next such request; used by the event loop
-	timing     bool                        // the [timeouts] of some client count; used by Sweep
+	congestion chan struct{}                 // announces a change of congested; capacity 1
+	nextLook   atomic.Pointer[chan struct{}] // see Outage
+	outage     chan struct{}                 // asks the sweeper for markWaiting; capacity 1
+	markAt     time.Duration                 // uptime of the next such request; used by the event loop
+	timing     bool                          // the [timeouts] of some client count; used by Sweep
 
 	mu       sync.Mutex
 	conns    map[net.Conn]*Conn // nil before the first command
@@ -88,7 +87,7 @@ type Pool struct {
 // NewPool returns a pool without connections.
 func NewPool(env Env) (*Pool, error) {
 	p := &Pool{Env: env, conns: make(map[net.Conn]*Conn), congestion: make(chan struct{}, 1), outage: make(chan struct{}, 1), closed: make(chan struct{})}
-	atomicptr.Store(&p.nextLook, new(make(chan struct{})))
+	p.nextLook.Store(new(make(chan struct{})))
 	p.divideOwn()
 	p.spool = spool{fs: cmp.Or(env.Options.FS, vfs.OS), dir: env.Options.Dir, minFree: env.Loop.MinFreeDisk}
 	p.pushed = push.NewMemory(func() int64 { return p.Memory.Limit(mempool.Messages) })

@@ -3,7 +3,6 @@ package conn
 import (
 	"sync"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/relay"
 )
 
@@ -26,7 +25,7 @@ func (r *relays) add(token string, c *Conn) {
 }
 
 func (r *relays) remove(c *Conn) {
-	token := atomicptr.Load(&c.token)
+	token := c.token.Load()
 	if token == nil {
 		return
 	}

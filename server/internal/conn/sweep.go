@@ -4,7 +4,6 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/server/internal/mempool"
 	"diskv/server/internal/settings"
 	"diskv/server/lobby"
@@ -153,9 +152,9 @@ func (c *Conn) outputLimit() *settings.OutputLimit {
 	case t.Member:
 		return noOutputLimit
 	case t.Subscribed:
-		return atomicptr.Load(&c.pool.Settings.Output[settings.PubSub])
+		return c.pool.Settings.Output[settings.PubSub].Load()
 	}
-	return atomicptr.Load(&c.pool.Settings.Output[settings.Normal])
+	return c.pool.Settings.Output[settings.Normal].Load()
 }
 
 // KeepAlive applies tcp-keepalive to a new client. As in Redis, a dead one is gone after twice

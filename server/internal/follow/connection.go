@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/deeppaths"
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
@@ -43,10 +42,10 @@ type connection struct {
 	deep     deeppaths.Setting
 
 	// The goroutines beside the reader use these.
-	loading atomic.Bool          // a full copy is under way
-	flowing atomic.Bool          // a unit of the stream has arrived
-	ahead   atomic.Int64         // see [upstream.State.Ahead]
-	heard   atomicptr.To[string] // see [upstream.State.Siblings]
+	loading atomic.Bool            // a full copy is under way
+	flowing atomic.Bool            // a unit of the stream has arrived
+	ahead   atomic.Int64           // see [upstream.State.Ahead]
+	heard   atomic.Pointer[string] // see [upstream.State.Siblings]
 }
 
 // run follows the source until the connection fails.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/upstream"
 	"diskv/paxos"
@@ -86,7 +85,7 @@ func (c *connection) identify() error {
 	if c.info["cluster_id"] == own {
 		return final{errors.New("the server is a member of this group: name another one with REPLICAOF")}
 	}
-	atomicptr.Store(&c.heard, new(c.info.siblings()))
+	c.heard.Store(new(c.info.siblings()))
 	c.meet()
 	return nil
 }
@@ -96,15 +95,15 @@ func (c *connection) hear(i info) {
 	switch siblings := i.siblings(); {
 	case siblings == "":
 	case c.address == c.state.Address:
-		atomicptr.Store(&c.heard, &siblings)
+		c.heard.Store(&siblings)
 	default: // a member does not name itself
-		atomicptr.Store(&c.heard, new(siblings+" "+c.address))
+		c.heard.Store(new(siblings + " " + c.address))
 	}
 }
 
 // meet logs the siblings that were heard last, if they are new. The link must have no gathered units.
 func (c *connection) meet() {
-	if heard := atomicptr.Load(&c.heard); heard != nil && *heard != c.met {
+	if heard := c.heard.Load(); heard != nil && *heard != c.met {
 		c.link.log(upstream.Step{Kind: upstream.Meet, Text: *heard}, progress{})
 		c.met = *heard
 	}

@@ -2,9 +2,9 @@ package handlers
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/paxos"
@@ -98,7 +98,7 @@ func clusterSubcommands() []subcommand {
 		s.run = clusterRefuse
 		subs = append(subs, s)
 	}
-	anysort.Func(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
+	slices.SortFunc(subs, func(a, b subcommand) int { return strings.Compare(a.name, b.name) })
 	return subs
 }
 

@@ -1,10 +1,11 @@
 package handlers
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/cluster"
@@ -73,7 +74,7 @@ func (m *Member) proxyObstacles() (obstacles []string) {
 			hosts[host] = true
 		}
 	}
-	for _, host := range anysort.Keys(hosts) {
+	for _, host := range slices.Sorted(maps.Keys(hosts)) {
 		obstacles = append(obstacles, "a proxy at "+host+" is connected, and cannot serve a sharded cluster: connect its applications to the members, and stop it")
 	}
 	return obstacles

@@ -3,7 +3,6 @@ package handlers
 import (
 	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 	"diskv/server/internal/command"
@@ -52,7 +51,7 @@ func topicsOf(c *Client, kind pubsub.Kind, args [][]byte) []string {
 			names = append(names, string(name.Str))
 		}
 	}
-	anysort.Values(names)
+	slices.Sort(names)
 	return slices.Compact(names)
 }
 

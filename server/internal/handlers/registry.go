@@ -2,9 +2,8 @@ package handlers
 
 import (
 	"cmp"
+	"slices"
 	"sync"
-
-	"diskv/internal/anysort"
 )
 
 // registry holds the clients of a member. The zero value is empty. Any goroutine may use it.
@@ -49,6 +48,6 @@ func (r *registry) unsorted() []*Client {
 // all returns the clients, the oldest first.
 func (r *registry) all() []*Client {
 	all := r.unsorted()
-	anysort.Func(all, func(a, b *Client) int { return cmp.Compare(a.session.ID, b.session.ID) })
+	slices.SortFunc(all, func(a, b *Client) int { return cmp.Compare(a.session.ID, b.session.ID) })
 	return all
 }

@@ -4,7 +4,6 @@ import (
 	"hash/maphash"
 	"slices"
 
-	"diskv/internal/anysort"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
 	"diskv/server/internal/stats"
@@ -76,7 +75,7 @@ func (m *Member) Clients() stats.Clients {
 		n.Subscribed += boolInt(c.session.Subscribed())
 		n.Watching += boolInt(len(watches) > 0)
 	}
-	anysort.Values(watched)
+	slices.Sort(watched)
 	n.WatchedKeys, n.AwaitedKeys = len(slices.Compact(watched)), len(awaited)
 	for _, needed := range awaited {
 		n.NeededKeys += boolInt(needed)

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
@@ -85,7 +84,7 @@ func (e *executor) block(req *command.Request) (atOnce bool) {
 		b.stopWatching()
 	}
 	if b.shown {
-		defer atomicptr.Store(&e.blocking, nil)
+		defer e.blocking.Store(nil)
 		e.replies.setBlocked(false)
 		b.req.Begun = e.member.Node.Uptime() // waiting is no latency
 	}
@@ -184,7 +183,7 @@ func (b *blockingCall) checkClient(attempt context.Context, after time.Duration)
 	const interval = 20 * time.Millisecond
 	time.AfterFunc(after, func() {
 		switch {
-		case attempt.Err() != nil, atomicptr.Load(&b.executor.blocking) == b:
+		case attempt.Err() != nil, b.executor.blocking.Load() == b:
 		case b.conn.Gone():
 			b.cancel(errClientGone)
 		default:
@@ -241,7 +240,7 @@ func (b *blockingCall) blocked(ticket int64, ids []byte) {
 	if b.executor.nextWait.timeout > 0 {
 		b.out.Append(resp.AppendBulk(resp.AppendInt(resp.AppendPush(b.out.Spare(), 2), ticket), ids))
 	}
-	atomicptr.Store(&b.executor.blocking, b)
+	b.executor.blocking.Store(b)
 	b.executor.resuming.Store(false)
 	if !b.replies.flush() {
 		b.cancel(errClientGone)
@@ -304,7 +303,7 @@ func (b *blockingCall) finish(reply []byte) {
 // YieldToReply delays the messages to a blocked client whose reply is ready. As in Redis,
 // the invalidations of a pop follow its reply.
 func (p *Pipeline) YieldToReply() {
-	if b := atomicptr.Load(&p.executor.blocking); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
+	if b := p.executor.blocking.Load(); b != nil && p.member.Node.Do(func(*replica.Replica) {}) == nil && b.served.Load() {
 		b.done.Wait()
 	}
 }
@@ -327,7 +326,7 @@ func (p *Pipeline) BlockNext(millis, ticket int64) {
 // was under way and has succeeded. Any other goroutine may call it.
 func (p *Pipeline) Unblock(withError bool) bool {
 	p.awaitResumption()
-	b := atomicptr.Load(&p.executor.blocking)
+	b := p.executor.blocking.Load()
 	if b == nil {
 		return false
 	}
@@ -342,7 +341,7 @@ func (p *Pipeline) Unblock(withError bool) bool {
 
 // Awaited returns the client's wait for keys or nil, its database, and whether it has a timeout. Any goroutine may call it.
 func (p *Pipeline) Awaited() (_ *kv.Wait, db uint8, timed bool) {
-	b := atomicptr.Load(&p.executor.blocking)
+	b := p.executor.blocking.Load()
 	if b == nil {
 		return nil, 0, false
 	}

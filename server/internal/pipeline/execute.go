@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
@@ -28,8 +27,8 @@ type executor struct {
 	refunded chan struct{} // closes when the elements of a client that has gone are back; nil: it has had none
 
 	// Read by other goroutines.
-	blocking atomicptr.To[blockingCall] // nil unless the client waits for keys
-	resuming atomic.Bool                // a pause has delayed the present command, which has neither ended nor blocked yet
+	blocking atomic.Pointer[blockingCall] // nil unless the client waits for keys
+	resuming atomic.Bool                  // a pause has delayed the present command, which has neither ended nor blocked yet
 }
 
 // pushPatience is the time for which invalidations wait behind commands that are not executed.

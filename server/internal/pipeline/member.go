@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/cold"
 	"diskv/kv"
@@ -145,9 +144,9 @@ type Member struct {
 	moves      *allkeys.Moves
 	stalls     stalls
 	timeouts   timeouts
-	pause      atomicptr.To[pause] // nil: none
-	blocked    atomic.Int64        // clients
-	lagsUntil  atomic.Int64        // uptime before which no client waits for this member to catch up
+	pause      atomic.Pointer[pause] // nil: none
+	blocked    atomic.Int64          // clients
+	lagsUntil  atomic.Int64          // uptime before which no client waits for this member to catch up
 
 	// Only the event loop uses these.
 	unsent    unsentReplies
@@ -188,7 +187,7 @@ func (m *Member) BeginRound(r *replica.Replica) {
 // Facts returns what the clients and the settings of this member mean for a round of the event loop.
 func (m *Member) Facts(now time.Duration) loop.Facts {
 	return loop.Facts{
-		ClientsPaused: atomicptr.Load(&m.pause).lasts(now),
+		ClientsPaused: m.pause.Load().lasts(now),
 		LazyExpiry:    m.Settings.LazyExpiry.Load(),
 		FewReplicas:   m.Shortage.here.Load(),
 		NoRoom:        m.noRoom(),

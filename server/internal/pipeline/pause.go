@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/relay"
 	"diskv/kv"
 	"diskv/replica"
@@ -24,7 +23,7 @@ func (p *pause) lasts(now time.Duration) bool { return p != nil && now < p.until
 
 // PauseLeft returns the remaining time of the pause at an uptime, and whether it covers all commands.
 func (m *Member) PauseLeft(now time.Duration) (left time.Duration, all bool) {
-	if p := atomicptr.Load(&m.pause); p.lasts(now) {
+	if p := m.pause.Load(); p.lasts(now) {
 		return p.until - now, p.all
 	}
 	return 0, false
@@ -34,11 +33,11 @@ func (m *Member) PauseLeft(now time.Duration) (left time.Duration, all bool) {
 // caller has passed it on to the other members.
 func (m *Member) Pause(length time.Duration, all, wide bool) {
 	for now := m.Node.Uptime(); ; {
-		old, next := atomicptr.Load(&m.pause), pause{until: now + length, all: all, wide: wide}
+		old, next := m.pause.Load(), pause{until: now + length, all: all, wide: wide}
 		if old.lasts(now) {
 			next = pause{until: max(next.until, old.until), all: all || old.all, wide: wide || old.wide}
 		}
-		if atomicptr.CompareAndSwap(&m.pause, old, &next) {
+		if m.pause.CompareAndSwap(old, &next) {
 			return
 		}
 	}
@@ -46,14 +45,14 @@ func (m *Member) Pause(length time.Duration, all, wide bool) {
 
 // Unpause ends the pause, and reports whether it was passed on to the other members.
 func (m *Member) Unpause() (wide bool) {
-	old := atomicptr.Swap(&m.pause, nil)
+	old := m.pause.Swap(nil)
 	return old != nil && old.wide
 }
 
 // paused reports whether a command may have to wait. Commands of operators and of other members
 // never wait, so that a pause can always be ended and stops no migration.
 func (c *client) paused(cmd *command.Command) bool {
-	present := atomicptr.Load(&c.member.pause)
+	present := c.member.pause.Load()
 	switch {
 	case present == nil || cmd.Refusal != "" || c.member.Node.Uptime() >= present.until:
 		return false
@@ -82,7 +81,7 @@ func asksForHealth(cmd *command.Command) bool {
 // passesPause reports whether a command goes through the log without being a write. Only the
 // state knows the flags of a stored script.
 func (c *client) passesPause(cmd *command.Command) (passes bool) {
-	if present := atomicptr.Load(&c.member.pause); present != nil && present.all || c.member.Options.Shardmaster() {
+	if present := c.member.pause.Load(); present != nil && present.all || c.member.Options.Shardmaster() {
 		return false
 	}
 	all := slices.Values([]*command.Command{new(*cmd)})
@@ -129,7 +128,7 @@ func (p *Pipeline) awaitResumption() {
 	const patience = time.Second
 	m := p.member
 	for end := m.Node.Uptime() + patience; p.executor.resuming.Load(); time.Sleep(time.Millisecond) {
-		if now := m.Node.Uptime(); now > end || atomicptr.Load(&m.pause).lasts(now) {
+		if now := m.Node.Uptime(); now > end || m.pause.Load().lasts(now) {
 			return
 		}
 	}

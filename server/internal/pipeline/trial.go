@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -121,7 +120,7 @@ func (e *executor) executeAgain(reqs []command.Request) {
 
 // awaitTurn is [executor.awaitUnpause] for a request that has passed the checks of its connection before.
 func (e *executor) awaitTurn(req *command.Request) (resumed bool) {
-	if atomicptr.Load(&e.member.pause) == nil {
+	if e.member.pause.Load() == nil {
 		return true
 	}
 	cmd := &command.Command{Resolved: kv.Resolved{Named: req.Spec, Spec: req.Spec, Args: req.Command.Args}, Request: *req}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/atomicptr"
 	"diskv/replica"
 	"diskv/server/node"
 	"diskv/tests/support/bubble"
@@ -40,7 +39,7 @@ func (l *trialLoop) Post(...node.Input) bool {
 		req := &b.reqs[i]
 		req.outcome, req.reply = outcome, []byte("+OK\r\n")
 		switch name := string(req.Command.Args[1]); {
-		case b.kind == writes && atomicptr.Load(&l.member.pause) != nil:
+		case b.kind == writes && l.member.pause.Load() != nil:
 			l.logged = append(l.logged, name+" in a pause")
 		case b.kind == writes:
 			l.logged = append(l.logged, name)

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/audience"
 	"diskv/paxos"
 )
@@ -25,8 +25,8 @@ type Directory struct {
 	Calls Calls
 
 	link    Link
-	joined  func()                // a peer has begun a stream, as after its start
-	summary atomicptr.To[summary] // nil before the first renewal
+	joined  func()                  // a peer has begun a stream, as after its start
+	summary atomic.Pointer[summary] // nil before the first renewal
 	habits  habits
 
 	mu       sync.RWMutex

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 )
@@ -34,7 +33,7 @@ const (
 func (d *Directory) summarize() {
 	s := &summary{complete: !slices.ContainsFunc(d.peers, func(p *peer) bool { return !p.gone && !p.complete })}
 	s.version = 1
-	if last := atomicptr.Load(&d.summary); last != nil {
+	if last := d.summary.Load(); last != nil {
 		s.version = max(last.version+1, 1)
 	}
 	s.until = d.trustedUntil()
@@ -44,7 +43,7 @@ func (d *Directory) summarize() {
 		s.all = d.allTopics()
 		s.few = len(s.all) <= fewBytes
 	}
-	atomicptr.Store(&d.summary, s)
+	d.summary.Store(s)
 }
 
 // allTopics returns a stamp with all topics. The caller holds mu.
@@ -93,7 +92,7 @@ func (d *Directory) Stamp(c *kv.Command, refusable bool) {
 
 // summaryFor returns the summary, but no outdated one for a command that can get its counts later.
 func (d *Directory) summaryFor(refusable bool) *summary {
-	s := atomicptr.Load(&d.summary)
+	s := d.summary.Load()
 	if refusable && d.link.Uptime() >= s.until {
 		return &noSummary
 	}
@@ -114,7 +113,7 @@ func (d *Directory) stampLikely(c *kv.Command, s *summary, refusable bool) {
 }
 
 // Version returns a number that changes with the counts. It is never 0.
-func (d *Directory) Version() uint32 { return atomicptr.Load(&d.summary).version }
+func (d *Directory) Version() uint32 { return d.summary.Load().version }
 
 // Restamp gives a command the present counts, after [Directory.Stamp] with refusable. The stamp keeps its kind, because the writes
 // behind the command rely on whether the store may undo it. So it stays as it is if it has all topics, and they have become too many.

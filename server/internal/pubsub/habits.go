@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/audience"
 )
 
@@ -15,7 +14,7 @@ import (
 // Any goroutine may use it.
 type habits struct {
 	seed    maphash.Seed
-	scripts [256]atomicptr.To[habit]
+	scripts [256]atomic.Pointer[habit]
 }
 
 // habit has the latest recipes of one script.
@@ -86,13 +85,13 @@ func (r *recipe) equal(other recipe) bool {
 }
 
 // find returns the place of a call's script, and its habit. The call has at least two arguments.
-func (h *habits) find(args [][]byte) (place *atomicptr.To[habit], found habit) {
+func (h *habits) find(args [][]byte) (place *atomic.Pointer[habit], found habit) {
 	script := maphash.Bytes(h.seed, args[1])
 	if string(args[0]) == transaction { // its first argument is any key, but those from one place in a program have the same length
 		script = maphash.Comparable(h.seed, len(args))
 	}
 	place = &h.scripts[script%uint64(len(h.scripts))]
-	if known := atomicptr.Load(place); known != nil && known.script == script {
+	if known := place.Load(); known != nil && known.script == script {
 		return place, *known
 	}
 	return place, habit{script: script}
@@ -142,5 +141,5 @@ func (h *habits) learn(args [][]byte, channels []audience.Uncounted) {
 		}
 	}
 	next.recipes = next.recipes[max(len(next.recipes)-maxRecipes, 0):]
-	atomicptr.Store(place, &next)
+	place.Store(&next)
 }

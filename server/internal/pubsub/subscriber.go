@@ -2,9 +2,10 @@ package pubsub
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"sync/atomic"
 
-	"diskv/internal/anysort"
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
@@ -132,7 +133,7 @@ func (b *Broker) Unsubscribe(s *Subscriber, kind Kind, names [][]byte, confirm f
 	case len(s.names[kind]) == 0:
 		confirm(s.confirmation(kind, "unsubscribe", resp.AppendNull(nil)))
 	default:
-		for _, name := range anysort.Keys(s.names[kind]) {
+		for _, name := range slices.Sorted(maps.Keys(s.names[kind])) {
 			end(name)
 		}
 	}

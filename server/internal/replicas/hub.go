@@ -14,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
@@ -39,11 +38,11 @@ type Hub struct {
 	// The counts of INFO.
 	FullCopies, Continued, NotContinued, BytesOut atomic.Int64
 
-	mu       sync.Mutex            // serializes the changes of links
-	links    atomicptr.To[[]*Link] // the oldest first; the slice never changes
-	attached chan struct{}         // announces a new link; capacity 1
-	copying  atomic.Int64          // links that hold an image
-	refused  atomicptr.To[Refusal] // the last one
+	mu       sync.Mutex              // serializes the changes of links
+	links    atomic.Pointer[[]*Link] // the oldest first; the slice never changes
+	attached chan struct{}           // announces a new link; capacity 1
+	copying  atomic.Int64            // links that hold an image
+	refused  atomic.Pointer[Refusal] // the last one
 	guesses  guesses
 	wayBack  wayBack
 }
@@ -51,7 +50,7 @@ type Hub struct {
 // NewHub returns a hub without links.
 func NewHub(n *node.Node, router *route.Router, values *settings.Values) *Hub {
 	h := &Hub{node: n, router: router, settings: values, Messages: newMessages(n), attached: make(chan struct{}, 1)}
-	atomicptr.Store(&h.links, new([]*Link))
+	h.links.Store(new([]*Link))
 	return h
 }
 
@@ -62,19 +61,19 @@ func (h *Hub) ResetCounts() {
 	}
 }
 
-func (h *Hub) all() []*Link { return *atomicptr.Load(&h.links) }
+func (h *Hub) all() []*Link { return *h.links.Load() }
 
 func (h *Hub) add(l *Link) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	atomicptr.Store(&h.links, new(append(slices.Clone(h.all()), l)))
+	h.links.Store(new(append(slices.Clone(h.all()), l)))
 	signal(h.attached)
 }
 
 func (h *Hub) remove(l *Link) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	atomicptr.Store(&h.links, new(slices.DeleteFunc(slices.Clone(h.all()), func(other *Link) bool { return other == l })))
+	h.links.Store(new(slices.DeleteFunc(slices.Clone(h.all()), func(other *Link) bool { return other == l })))
 }
 
 func signal(c chan struct{}) {

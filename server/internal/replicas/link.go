@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/backlog"
 	"diskv/kv"
 	"diskv/server/internal/reserve"
@@ -57,7 +56,7 @@ type Link struct {
 
 	// A link holds memory during its copy, and while it is far behind the backlog.
 	copyHold *reserve.Hold
-	lagHold  atomicptr.To[reserve.Hold]
+	lagHold  atomic.Pointer[reserve.Hold]
 
 	phase        atomic.Int32
 	available    atomic.Int64 // offset up to which the cursor may read
@@ -100,19 +99,19 @@ func (l *Link) hold() *reserve.Hold { return l.hub.node.Reserve().Hold(func() { 
 
 // holdLag opens or releases lagHold. It runs on the loop.
 func (l *Link) holdLag(lags bool) {
-	if holds := atomicptr.Load(&l.lagHold) != nil; lags && !holds {
-		atomicptr.Store(&l.lagHold, l.hold())
+	if holds := l.lagHold.Load() != nil; lags && !holds {
+		l.lagHold.Store(l.hold())
 	} else if !holds {
 		return
 	}
 	if !lags || l.ended.Err() != nil { // close may have missed the new one
-		atomicptr.Swap(&l.lagHold, nil).Release()
+		l.lagHold.Swap(nil).Release()
 	}
 }
 
 // tooFarBehind applies the limit of replicas. A link within the backlog takes no memory of its own.
 func (l *Link) tooFarBehind(b *backlog.Backlog, now time.Duration) bool {
-	sent, limit := l.sent.Load(), atomicptr.Load(&l.hub.settings.Output[settings.Replica])
+	sent, limit := l.sent.Load(), l.hub.settings.Output[settings.Replica].Load()
 	lag := b.End().Offset - sent
 	if sent >= b.Start() {
 		lag = 0
@@ -179,7 +178,7 @@ func (l *Link) close() {
 	l.hub.remove(l)
 	l.copy, l.cursor = nil, backlog.Cursor{}
 	l.copyHold.Release()
-	atomicptr.Swap(&l.lagHold, nil).Release()
+	l.lagHold.Swap(nil).Release()
 	if l.phase.Load() != online {
 		l.hub.copying.Add(-1)
 	}

@@ -4,8 +4,6 @@ import (
 	"net"
 	"strconv"
 	"time"
-
-	"diskv/internal/atomicptr"
 )
 
 // Refusal describes a replica that gets no full copy, because it could not load the data.
@@ -20,7 +18,7 @@ const refusalLife = 10 * time.Second
 
 // Refusal returns the last refusal, or nil unless its replica still asks.
 func (h *Hub) Refusal() *Refusal {
-	r := atomicptr.Load(&h.refused)
+	r := h.refused.Load()
 	if r == nil || h.node.Uptime() > r.at+refusalLife {
 		return nil
 	}
@@ -39,14 +37,14 @@ func (l *Link) recordRefusal(reason string) {
 // showRefusal keeps the reason for [Hub.Refusal].
 func (l *Link) showRefusal(reason string) {
 	if l.replconf.port != 0 {
-		atomicptr.Store(&l.hub.refused, &Refusal{l.address(), reason, l.hub.node.Uptime()})
+		l.hub.refused.Store(&Refusal{l.address(), reason, l.hub.node.Uptime()})
 	}
 }
 
 // forgetRefusal ends the refusal of a replica that gets its copy, or continues.
 func (l *Link) forgetRefusal() {
-	if r := atomicptr.Load(&l.hub.refused); r != nil && r.Replica == l.address() {
-		atomicptr.CompareAndSwap(&l.hub.refused, r, nil)
+	if r := l.hub.refused.Load(); r != nil && r.Replica == l.address() {
+		l.hub.refused.CompareAndSwap(r, nil)
 	}
 }
 

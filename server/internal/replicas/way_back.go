@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/sockets"
@@ -25,8 +25,8 @@ const lostAfter = 3 * pingInterval
 
 // wayBack watches these reports.
 type wayBack struct {
-	last      atomicptr.To[sighting] // nil unless the move is in the phase Switched
-	addresses atomicptr.To[[]string] // of the source, with IP addresses for its host name
+	last      atomic.Pointer[sighting] // nil unless the move is in the phase Switched
+	addresses atomic.Pointer[[]string] // of the source, with IP addresses for its host name
 }
 
 // sighting is the last report, or the beginning of the watch.
@@ -39,10 +39,10 @@ type sighting struct {
 
 // observe notes a new report. It runs on the loop.
 func (w *wayBack) observe(s *kv.Store, now time.Duration) {
-	move, last := s.Switchover(), atomicptr.Load(&w.last)
+	move, last := s.Switchover(), w.last.Load()
 	if move.Phase != switchover.Switched {
 		if last != nil {
-			atomicptr.Store(&w.last, nil)
+			w.last.Store(nil)
 		}
 		return
 	}
@@ -52,7 +52,7 @@ func (w *wayBack) observe(s *kv.Store, now time.Duration) {
 		seen.bySource = feed.FollowedBySource
 	}
 	if last == nil || seen.renews(last) {
-		atomicptr.Store(&w.last, new(seen))
+		w.last.Store(new(seen))
 	}
 }
 
@@ -66,7 +66,7 @@ func (s *sighting) renews(last *sighting) bool {
 
 // resolve looks the source up. After a failure it keeps the last addresses.
 func (w *wayBack) resolve() {
-	last := atomicptr.Load(&w.last)
+	last := w.last.Load()
 	if last == nil {
 		return
 	}
@@ -81,11 +81,11 @@ func (w *wayBack) resolve() {
 	for _, ip := range ips {
 		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
 	}
-	atomicptr.Store(&w.addresses, &addresses)
+	w.addresses.Store(&addresses)
 }
 
 func (w *wayBack) isSource(address string) bool {
-	last, resolved := atomicptr.Load(&w.last), atomicptr.Load(&w.addresses)
+	last, resolved := w.last.Load(), w.addresses.Load()
 	return last != nil && (address == last.source || resolved != nil && slices.Contains(*resolved, address))
 }
 
@@ -111,7 +111,7 @@ func (l *Link) feedsServer() bool {
 // WayBackClosed returns one line with the reason why the old primary of a move does not follow the group, and the next step. It
 // is empty if it does, and without a switch. Only the member that refuses the old primary knows the key.
 func (h *Hub) WayBackClosed() string {
-	last := atomicptr.Load(&h.wayBack.last)
+	last := h.wayBack.last.Load()
 	if last == nil {
 		return ""
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/kv"
@@ -92,7 +91,7 @@ func (s *Session) Become(r *auth.Roster, u *acl.User) {
 	s.State.byPassword = u != nil && !l.member
 	if anonymous {
 		s.State.passwordHash = ""
-		atomicptr.Store(&s.unconfirmed, nil)
+		s.unconfirmed.Store(nil)
 	}
 	if anonymous && u != nil {
 		s.recordLogin(s.realm.Node.Uptime(), "")
@@ -124,7 +123,7 @@ func (s *Session) UpdateRights() {
 func (s *Session) Permits(cmd *command.Command) bool {
 	l := &s.login
 	switch {
-	case l.roster != s.realm.Users.Roster() || atomicptr.Load(&s.unconfirmed) != nil || cmd.Internal():
+	case l.roster != s.realm.Users.Roster() || s.unconfirmed.Load() != nil || cmd.Internal():
 		return false
 	case l.free:
 		return true
@@ -163,7 +162,7 @@ func (s *Session) checkLogin(cmd *command.Command) (refusal string) {
 		if !s.login.free {
 			refusal = s.forbids(cmd)
 		}
-		if refusal != "" || atomicptr.Load(&s.unconfirmed) == nil {
+		if refusal != "" || s.unconfirmed.Load() == nil {
 			return refusal
 		}
 		if s.settle() != nil {

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/state/clienttag"
 	"diskv/kv"
@@ -82,10 +81,10 @@ type Session struct {
 
 	// Read by other goroutines.
 	Answered    atomic.Int64 // commands
-	shown       atomicptr.To[State]
-	editing     atomic.Bool                        // the client awaits the reply to its edit of the users
-	unconfirmed atomicptr.To[unconfirmedLogin]     // nil unless the login awaits its confirmation
-	last        atomicptr.To[monitor.CommandStats] // of the last command; nil: none, or an unknown one
+	shown       atomic.Pointer[State]
+	editing     atomic.Bool                          // the client awaits the reply to its edit of the users
+	unconfirmed atomic.Pointer[unconfirmedLogin]     // nil unless the login awaits its confirmation
+	last        atomic.Pointer[monitor.CommandStats] // of the last command; nil: none, or an unknown one
 	closed      atomic.Bool
 }
 

@@ -3,7 +3,6 @@ package session
 import (
 	"cmp"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/server/internal/clientlist"
@@ -62,19 +61,19 @@ func (s *State) Protocol() int {
 func (s *Session) Show() {
 	if p := s.Shown(); p == nil || *p != s.State {
 		state := s.State
-		atomicptr.Store(&s.shown, &state)
+		s.shown.Store(&state)
 	}
 }
 
 // ShowCommand shows a command as the client's last one. Pollers call it, so it must not block.
 func (s *Session) ShowCommand(cmd *command.Command) {
-	if atomicptr.Load(&s.last) != cmd.Request.Stats {
-		atomicptr.Store(&s.last, cmd.Request.Stats)
+	if s.last.Load() != cmd.Request.Stats {
+		s.last.Store(cmd.Request.Stats)
 	}
 }
 
 // Shown returns the state at the last Show. Any goroutine may call it.
-func (s *Session) Shown() *State { return atomicptr.Load(&s.shown) }
+func (s *Session) Shown() *State { return s.shown.Load() }
 
 // Info describes the connection. Any goroutine may call it.
 func (s *Session) Info() *clientlist.Info {
@@ -87,7 +86,7 @@ func (s *Session) Info() *clientlist.Info {
 		Queued: st.queued - 1, Watched: len(st.Watches()), QueuedBytes: int64(st.queuedBytes), Commands: s.Answered.Load(),
 	}
 	s.conn.Describe(i)
-	if last := atomicptr.Load(&s.last); last != nil {
+	if last := s.last.Load(); last != nil {
 		i.LastCommand = last.Name()
 	}
 	return i

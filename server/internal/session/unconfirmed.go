@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -59,20 +58,20 @@ func (s *Session) recordLogin(since time.Duration, hash string) {
 	if !s.IsMember() && !s.realm.Options.Shardmaster() && (!s.realm.Router.View().Alone() || !s.login.roster.Loaded) {
 		d = &unconfirmedLogin{since, s.State.User, hash}
 	}
-	atomicptr.Store(&s.unconfirmed, d)
+	s.unconfirmed.Store(d)
 }
 
 // settle decides a login if the users are confirmed by now. It returns what remains: nil
 // for a valid login. Any goroutine may call it.
 func (s *Session) settle() *unconfirmedLogin {
-	if d := atomicptr.Load(&s.unconfirmed); d != nil && d != refuted && s.realm.Users.ConfirmedSince(d.since) {
+	if d := s.unconfirmed.Load(); d != nil && d != refuted && s.realm.Users.ConfirmedSince(d.since) {
 		outcome := refuted
 		if s.realm.Users.Roster().Get(d.user).Accepts(d.hash) {
 			outcome = nil
 		}
-		atomicptr.CompareAndSwap(&s.unconfirmed, d, outcome)
+		s.unconfirmed.CompareAndSwap(d, outcome)
 	}
-	return atomicptr.Load(&s.unconfirmed)
+	return s.unconfirmed.Load()
 }
 
 // awaitsConfirmation reports whether the login still awaits its confirmation. The server then goes on

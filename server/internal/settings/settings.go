@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/state/settingdef"
 )
 
@@ -26,7 +25,7 @@ type Values struct {
 	LazyExpiry   atomic.Bool  // DEBUG SET-ACTIVE-EXPIRE 0
 
 	// Output has client-output-buffer-limit for each class. No element is nil.
-	Output [classes]atomicptr.To[OutputLimit]
+	Output [classes]atomic.Pointer[OutputLimit]
 }
 
 // MaxMemory names the setting that lowers the limit of the state. It is part of the state, except at a shardmaster.
@@ -42,9 +41,9 @@ func New() *Values {
 	} {
 		value.Store(settingdef.Named(name).Number())
 	}
-	atomicptr.Store(&v.Output[Normal], &OutputLimit{})
-	atomicptr.Store(&v.Output[Replica], &OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
-	atomicptr.Store(&v.Output[PubSub], &OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
+	v.Output[Normal].Store(&OutputLimit{})
+	v.Output[Replica].Store(&OutputLimit{Hard: 256 << 20, Soft: 64 << 20, Seconds: 60})
+	v.Output[PubSub].Store(&OutputLimit{Hard: 32 << 20, Soft: 8 << 20, Seconds: 60})
 	return v
 }
 

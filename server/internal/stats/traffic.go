@@ -5,13 +5,12 @@ package stats
 import (
 	"bytes"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
-
-	"diskv/internal/anysort"
 )
 
 // Traffic counts the traffic on client connections since the start or CONFIG RESETSTAT.
@@ -64,7 +63,7 @@ func (t *Traffic) Codes(yield func(code string, n int64) bool) {
 	t.mu.Lock()
 	all := maps.Clone(t.errorCodes)
 	t.mu.Unlock()
-	for _, code := range anysort.Keys(all) {
+	for _, code := range slices.Sorted(maps.Keys(all)) {
 		if !yield(code, all[code]) {
 			return
 		}

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"diskv/internal/atomicptr"
 	"diskv/internal/redis/push"
 )
 
@@ -24,7 +24,7 @@ type Monitor interface {
 // The zero value has none.
 type Monitors struct {
 	mu  sync.Mutex
-	all atomicptr.To[[]Monitor] // replaced under mu
+	all atomic.Pointer[[]Monitor] // replaced under mu
 }
 
 // Set adds or removes a monitor.
@@ -35,14 +35,14 @@ func (ms *Monitors) Set(m Monitor, on bool) {
 	if on {
 		next = append(next, m)
 	}
-	atomicptr.Store(&ms.all, &next)
+	ms.all.Store(&next)
 }
 
 // Any reports whether there is a monitor.
 func (ms *Monitors) Any() bool { return len(ms.list()) > 0 }
 
 func (ms *Monitors) list() []Monitor {
-	if all := atomicptr.Load(&ms.all); all != nil {
+	if all := ms.all.Load(); all != nil {
 		return *all
 	}
 	return nil

@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"text/tabwriter"
 	"time"
-
-	"diskv/internal/anysort"
 )
 
 // series holds the samples of one quantity.
@@ -40,7 +39,7 @@ const (
 )
 
 func quantile(values []float64, q float64) float64 {
-	return anysort.Copy(values)[int(q*float64(len(values)-1))]
+	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)-1))]
 }
 
 // cut returns the beginning and the length of the windows of a run.

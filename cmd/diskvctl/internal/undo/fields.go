@@ -7,7 +7,6 @@ import (
 
 	"diskv/cmd/internal/cli"
 	"diskv/cmd/internal/history"
-	"diskv/internal/anysort"
 	"diskv/internal/redis/resp"
 	"diskv/kv"
 )
@@ -132,7 +131,7 @@ func (e *entry) planFields() (*fieldPlan, error) {
 		return nil, err
 	}
 	stacks := map[string][]fieldWrite{}
-	anysort.Stable(l.writes, func(a, b fieldWrite) int { return a.compare(b.moment) })
+	slices.SortStableFunc(l.writes, func(a, b fieldWrite) int { return a.compare(b.moment) })
 	for _, w := range l.writes {
 		if st.holds(w.moment) {
 			stacks[w.name] = p.push(stacks[w.name], w)

@@ -1,8 +1,9 @@
 package undo
 
 import (
+	"slices"
+
 	"diskv/cmd/diskvctl/internal/undo/internal/needs"
-	"diskv/internal/anysort"
 )
 
 // graph collects the requirements of all rules. A rule makes a condition, says which keys that needs, and which keys it guards.
@@ -144,7 +145,7 @@ func (g *graph) holdBack(entries []*entry) (held []*entry) {
 	for i, e := range held {
 		e.ruling = rulings[i]
 	}
-	anysort.Stable(held, func(a, b *entry) int { return g.plan.Compare(g.keys[a], g.keys[b]) })
+	slices.SortStableFunc(held, func(a, b *entry) int { return g.plan.Compare(g.keys[a], g.keys[b]) })
 	return held
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"diskv/cmd/internal/history"
-	"diskv/internal/anysort"
 	"diskv/internal/data/stream"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/state/undomark"
@@ -279,7 +278,7 @@ const mostWrites = 2000
 
 // collect finds the elements that return to a key now.
 func (l *lost) collect(e *entry, namedEnd string) error {
-	anysort.Stable(l.losses, func(a, b loss) int { return b.at.compare(a.at.moment) }) // the newest first
+	slices.SortStableFunc(l.losses, func(a, b loss) int { return b.at.compare(a.at.moment) }) // the newest first
 	st, err := e.standing()
 	if err != nil {
 		return err
@@ -414,8 +413,8 @@ func (l *lost) streamContent() *stream.Content {
 			c.Last = id
 		}
 	}
-	anysort.Func(c.Entries, func(a, b stream.Entry) int { return a.ID.Compare(b.ID) })
-	anysort.Stable(c.Groups, func(a, b stream.GroupContent) int { return bytes.Compare(a.Name, b.Name) })
+	slices.SortFunc(c.Entries, func(a, b stream.Entry) int { return a.ID.Compare(b.ID) })
+	slices.SortStableFunc(c.Groups, func(a, b stream.GroupContent) int { return bytes.Compare(a.Name, b.Name) })
 	c.Groups = slices.CompactFunc(c.Groups, func(a, b stream.GroupContent) bool { return bytes.Equal(a.Name, b.Name) })
 	for i := range c.Groups {
 		c.Groups[i].Read = stream.Unknown

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"diskv/cmd/internal/history"
-	"diskv/internal/anysort"
 	"diskv/internal/state/undomark"
 	"diskv/kv"
 )
@@ -87,7 +86,7 @@ func (t *trail) add(v *visit, s step, c *history.Change) {
 }
 
 // sort puts the changes of several groups in order.
-func (t trail) sort() { anysort.Stable(t, func(a, b step) int { return a.compare(b.moment) }) }
+func (t trail) sort() { slices.SortStableFunc(t, func(a, b step) int { return a.compare(b.moment) }) }
 
 // selectedWrites appends the selected writes of the trail to a list, until that has some length.
 func (t trail) selectedWrites(list []string, most int) []string {
