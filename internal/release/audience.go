@@ -4,15 +4,8 @@ package release
 // stamp them on scripts and transactions. PUBLISH there then returns the true count.
 const CountedAudience = Third
 
-// PipelinedAudience lets a command that is undone for a missing count send back the later writes of its pipeline. Before, only
-// the last command of a pipeline could be undone, and the others assumed one subscriber.
-const PipelinedAudience = CountedReplies
-
 // LookingAhead lets a script that is undone for a missing count also name the channels of its next runs.
 const LookingAhead = Sixth
-
-// SeededAttempts gives each attempt of a command that may be undone for a missing count the same random numbers.
-const SeededAttempts = Sixth
 
 // DiscardedCounts lets a script publish without the count of its channel, if it discards the reply.
 const DiscardedCounts = Seventh

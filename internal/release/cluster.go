@@ -7,9 +7,6 @@ const SharedSetup = Third
 // KeyspaceScope adds the setting keyspace-scope, which a conversion sets to cluster, and DISKV.SERVED.
 const KeyspaceScope = Third
 
-// FittingShards lets a group offer its free memory in DISKV.PULL, so that its source freezes only shards that fit.
-const FittingShards = Sixth
-
 // BoundedChunks lets a source end a chunk after a number of entries. All members must cut a chunk alike, because its parts
 // may come from different ones.
 const BoundedChunks = Sixth
@@ -32,10 +29,6 @@ const NoFlushDuringMoves = Sixth
 // LeavingAddresses adds DISKV.SHARDS READDRESS, by which a leaving group tells the shardmasters of its new members. Its shards could
 // not move any more once the last old member was gone.
 const LeavingAddresses = Sixth
-
-// AgingOnTheWay adds the source's log time to the reply of DISKV.PULL. Keys did not age between their freeze and their arrival,
-// so a move that stood still put off their deadlines.
-const AgingOnTheWay = Sixth
 
 // ClusterForward makes the option forward one for all groups of a cluster. The setting keyspace-scope stores it, so the two
 // cannot disagree. A cluster rises to this level only when they agree.

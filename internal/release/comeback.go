@@ -8,7 +8,3 @@ const Standings = Fifth
 // VerifiedHolders lets a Standing name the members for which its sender has verified its files, in a message of its own kind.
 // A permit then needs a quorum of such holders. Below this level only the leader's own files must be verified.
 const VerifiedHolders = Sixth
-
-// DiscardedValues lets a member give up only its value files to make room for a copy, and keep its log and its vote.
-// Its Standing asks for that in the message of [VerifiedHolders].
-const DiscardedValues = Sixth

@@ -6,13 +6,6 @@ const ScriptProbes = Third
 // CachedReadScripts lets EVALSHA_RO find a script that EVAL_RO has run at the same member.
 const CachedReadScripts = Third
 
-// ScriptTrials is the level from which the commands of a script answer alike in a query and in the log, so that a member may
-// try a script as a read. It changes nothing in the log.
-const ScriptTrials = Second
-
-// FreshCopies adds a prefix with which a member says that no other copy of a forwarded script can run.
-const FreshCopies = Fifth
-
 // StampedLowDisk lets a logged command say that a disk of the group is low. The state then refuses only what needs more space.
 const StampedLowDisk = Fifth
 

@@ -24,9 +24,6 @@ const (
 	CommandTimeLimit = Second
 	// LookupsByKeyCount prices the search for a key by the number of keys.
 	LookupsByKeyCount = Second
-	// SettingLevels is the last level whose settings the state alone refuses below their level. The check of
-	// a command names the level of each later one.
-	SettingLevels = Second
 	// UserFiles adds the edit LOAD of the users, and the rules of Valkey 9.1, such as those on databases.
 	UserFiles = Second
 	// ReplicaFeed adds the feed for SYNC and PSYNC.

@@ -6,6 +6,3 @@ const Merges = Sixth
 // WholeRestores lets a transaction with which an undo restores keys change nothing if one of its commands fails. Otherwise it
 // could delete the moved copy of a value whose former key has refused it.
 const WholeRestores = Sixth
-
-// MarkedDeleters lets the client of a logged write tell that its connection has only deleted keys so far.
-const MarkedDeleters = Sixth
