@@ -92,7 +92,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-apply bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -265,6 +265,15 @@ measures = $(if $(PARTS),$(strip $(foreach word,$(1),$(findstring $(word),$(PART
 
 bench-compare: build $(VALKEY_DIR) $(if $(call measures,cold developers),$(KVROCKS_DIR)) $(if $(call measures,move bulk developers),$(BASELINE)) $(if $(call measures,shared bulk operators),tests/compat/node/node_modules) ## measure all tables of docs/performance.md and docs/dev/measurements.md, ROUNDS (5) times; PARTS=operators or valkey,rejoin; PROFILES=dir
 	$(COMPARE) --baseline $(abspath $(BASELINE)) --rounds $(ROUNDS) --duration $(EACH) $(if $(PARTS),--parts $(PARTS)) $(COMPARE_FLAGS) $(if $(PROFILES),--profiles $(abspath $(PROFILES)))
+
+# Both builds have the benchmark of this checkout, and no CPU profile.
+APPLYCOST := tests/cmd/applycost
+
+bench-apply: ## compare the store's CPU time for commands, scripts and transactions with the last release; BASE=commit, RUN=regexp, PROFILES=dir
+	$(ROOMY) $(GO) build -o $(BIN)/applycost ./$(APPLYCOST)
+	$(ROOMY) tests/releases/in-checkout.sh "$$(git rev-parse --short '$(or $(BASE),$(lastword $(RELEASES)))')" sh -c \
+		'rm -rf $(APPLYCOST) && mkdir -p tests/cmd && cp -R "$(CURDIR)/$(APPLYCOST)" tests/cmd && $(GO) build -o "$(BIN)/applycost-base" ./$(APPLYCOST)'
+	$(BIN)/applycost -base $(BIN)/applycost-base -run '$(value RUN)' -profiles '$(PROFILES)'
 
 bench-cache: $(VALKEY_DIR) ## compare the hit ratios of each eviction policy with Valkey's
 	PATH="$(VALKEY_DIR)/bin:$$PATH" $(PROGRESS) $(GO) test ./tests/bench -run '^$$' -bench HitRatio -benchtime 1x -timeout 30m

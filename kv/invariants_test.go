@@ -299,36 +299,6 @@ func TestAppendGrowsInPlaceAndAnImageDoesNotSeeIt(t *testing.T) {
 	}
 }
 
-func BenchmarkApplySet(b *testing.B) {
-	const keys = 1_000_000
-	for _, expiring := range []bool{false, true} {
-		b.Run(fmt.Sprintf("expiring=%v", expiring), func(b *testing.B) {
-			s := New()
-			entries := make([][]byte, keys)
-			value := make([]byte, 100)
-			for i := range entries {
-				c := Command{Args: [][]byte{[]byte("SET"), fmt.Appendf(nil, "key:%012d", i*7919%keys), value}}
-				if expiring {
-					c.Args = append(c.Args, []byte("EX"), []byte("3600"))
-				}
-				entries[i] = c.Append(nil)
-			}
-			var reply []byte
-			for i, e := range entries {
-				s.Begin(uint64(i), 0)
-				reply = s.Apply(reply[:0], e)
-			}
-			b.ReportAllocs()
-			i := 0
-			for b.Loop() {
-				s.Begin(uint64(i), int64(i))
-				reply = s.Apply(reply[:0], entries[i%keys])
-				i++
-			}
-		})
-	}
-}
-
 func BenchmarkQueryGet(b *testing.B) {
 	const keys = 1_000_000
 	s := New()
