@@ -4,6 +4,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -88,3 +89,64 @@ func ParseDatabase(arg []byte, count int, sharded bool) (number uint8, refusal s
 
 // Match reports whether s matches a pattern, as in KEYS and SCAN.
 func Match(pattern, s []byte) bool { return work.Match(pattern, s) }
+
+// Command is a client's command as it goes through the log.
+type Command = request.Command
+
+// DecodeCommand is the inverse of [Command.Append]. The arguments and the client alias b.
+func DecodeCommand(b []byte) (Command, error) { return request.DecodeCommand(b) }
+
+// Table finds commands by name. It never changes.
+type Table = request.Table
+
+// NewTable returns a table of specs. If two have the same name, the later one counts.
+func NewTable(specs ...*Spec) *Table { return request.NewTable(specs...) }
+
+// Resolved is a command with its entries in a [Table].
+type Resolved = request.Resolved
+
+// Member is the user of a command that a server makes itself. It needs no permission.
+const Member = request.Member
+
+// Owner tells to whom the session of a command belongs.
+type Owner = request.Owner
+
+// The owners.
+const (
+	Unowned        = request.Unowned
+	OwnedByUser    = request.OwnedByUser
+	OwnedByMembers = request.OwnedByMembers
+	OwnedByProxy   = request.OwnedByProxy
+)
+
+// Purpose is a client's command that a member executes in steps of the store.
+type Purpose = request.Purpose
+
+// The purposes.
+const (
+	ForSetUser   = request.ForSetUser
+	ForDelUser   = request.ForDelUser
+	ForConfigSet = request.ForConfigSet
+	ForMigrate   = request.ForMigrate
+	ForRefund    = request.ForRefund
+	ForLoadUsers = request.ForLoadUsers
+	ForReplicaOf = request.ForReplicaOf
+	ForSlaveOf   = request.ForSlaveOf
+)
+
+// Audience is a set of kinds of subscribers that a group may have.
+type Audience = request.Audience
+
+// The kinds of subscribers.
+const (
+	ChannelAudience = request.ChannelAudience
+	ShardAudience   = request.ShardAudience
+	FullAudience    = request.FullAudience
+)
+
+// The limits of a command and of a transaction at feature level 0.1.
+const (
+	MaxFirstArgs   = request.MaxFirstArgs
+	MaxTransaction = request.MaxTransaction
+	MaxWatched     = request.MaxWatched
+)

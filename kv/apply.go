@@ -109,28 +109,28 @@ func (s *Store) apply(dst, command []byte) []byte {
 	}
 	defer s.endCommand()
 	cmd := &s.decoded
-	if err := cmd.decode(command, s.level); err != nil {
+	if err := cmd.Decode(command, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
 	}
 	s.work -= int64(len(cmd.Client)) // nobody reads it, and the work paces the snapshots
 	a, refusal := s.admit(cmd)
-	if a.crossed || cmd.DB != 0 {
+	if a.Crossed || cmd.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(cmd, a, s.now()+s.wallOffset)
 	}
-	if a.keyed {
+	if a.Keyed {
 		s.stats.requests++
 	}
-	runs := !a.keyed || s.shards.Serves(a.shard)
+	runs := !a.Keyed || s.shards.Serves(a.Shard)
 	if s.has(release.OrderedPipelines) {
-		runs = s.pipeline.admit(cmd, a.spec, runs)
+		runs = s.pipeline.admit(cmd, a.Spec, runs)
 	}
 	if cmd.Counted && s.outrunsEviction() {
 		s.pipeline.replies.full = true
 	}
-	fits := s.pipeline.replies.admit(cmd, a.spec)
+	fits := s.pipeline.replies.admit(cmd, a.Spec)
 	if !runs {
-		s.pipeline.replies.missed(cmd, a.spec)
-		return resp.AppendError(dst, s.shards.WrongShard(a.shard)) // before the session's checks, so that the session records nothing
+		s.pipeline.replies.missed(cmd, a.Spec)
+		return resp.AppendError(dst, s.shards.WrongShard(a.Shard)) // before the session's checks, so that the session records nothing
 	}
 	if !fits {
 		return append(dst, SentBack...)
@@ -141,7 +141,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	a.read = s.limitOfRead(cmd, a)
 	start, worked, counts := len(dst), s.stall.work, cmd.OpensCount || cmd.Counted
 	switch {
-	case refusal == "" && hasReceipts(a.spec, cmd.Args):
+	case refusal == "" && hasReceipts(a.Spec, cmd.Args):
 		dst = s.takeReceipts(dst, string(cmd.Args[1]), cmd.Args[2])
 	case cmd.Session.IsValid():
 		dst = s.applyOnce(dst, cmd, a, refusal)
@@ -158,11 +158,11 @@ func (s *Store) apply(dst, command []byte) []byte {
 			s.pipeline.replies.full = true
 		}
 		if len(dst) > start && StillWaits(dst[start:]) {
-			s.pipeline.replies.missed(cmd, a.spec)
+			s.pipeline.replies.missed(cmd, a.Spec)
 		}
 	}
 	if refusal == "" && (cmd.Waiting || len(s.pipeline.replies.owed.list) > 0) {
-		s.reviewOwed(cmd, a.spec, dst[start:])
+		s.reviewOwed(cmd, a.Spec, dst[start:])
 	}
 	return dst
 }
@@ -178,16 +178,16 @@ func appendOutcome(dst []byte, refusal string) []byte {
 // execute runs a command that was decoded and admitted. executed is false if a
 // refusal came first.
 func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) (reply []byte, executed bool) {
-	if a.grows || a.mayGrow {
+	if a.Grows || a.MayGrow {
 		s.evictAtLimit()
 	}
 	switch {
 	case refusal != "":
-	case !command.Runs(a.spec) && a.transaction == nil:
+	case !command.Runs(a.Spec) && a.Transaction == nil:
 		refusal = command.ErrNested
-	case a.spec.Flags&command.QueryOnly != 0:
+	case a.Spec.Flags&command.QueryOnly != 0:
 		refusal = command.ErrQueryOnly
-	case cmd.Session.IsValid() && !a.keyed && !a.write:
+	case cmd.Session.IsValid() && !a.Keyed && !a.Write:
 		refusal = command.ErrOnceKeyless
 	case s.replicaOf.withholds(a):
 		refusal = errLoading
@@ -211,7 +211,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
 	}
-	if a.grows || a.mayGrow {
+	if a.Grows || a.MayGrow {
 		s.evictAtLimit() // as in Redis, before the next read
 	}
 	return c.Out, !refused
@@ -229,8 +229,8 @@ func (s *Store) newCall(dst []byte, log, now int64) *command.Call {
 
 // endCommand drops all references to a finished command and its reply.
 func (s *Store) endCommand() {
-	s.decoded.release()
-	s.admitted.key, s.admitted.transaction = nil, nil
+	s.decoded.Release()
+	s.admitted.Key, s.admitted.Transaction = nil, nil
 	s.call.Args, s.call.Out = nil, nil
 }
 
@@ -238,16 +238,16 @@ func (s *Store) endCommand() {
 // its budget, it changes nothing.
 func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	s.connect(c, cmd.DB)
-	c.Databases, c.NoTouch = cmd.databases(), cmd.NoTouch
-	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.limit(), a.shard, a.crossed
-	c.Waiting, c.FromSource = cmd.Waiting, cmd.fromSource
-	c.FromValkey = cmd.fromValkey
-	c.DeepPaths = cmd.deepPaths
+	c.Databases, c.NoTouch = cmd.DatabaseCount(), cmd.NoTouch
+	c.Args, c.MaxValue, c.Shard, c.Crossed = cmd.Args, cmd.ValueLimit(), a.Shard, a.Crossed
+	c.Waiting, c.FromSource = cmd.Waiting, cmd.FromSource
+	c.FromValkey = cmd.FromValkey
+	c.DeepPaths = cmd.DeepPaths
 	s.stats.lookups.present = command.Lookups{}
 	if s.attempt.running {
 		s.attempt.limit(&s.budget)
 	} else {
-		s.resetBudget(a.spec, c.MaxValue)
+		s.resetBudget(a.Spec, c.MaxValue)
 		s.pausing.enable(&s.budget)
 	}
 	if a.read.applies {
@@ -260,12 +260,12 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.budget.RaiseMatchPrice()
 	}
 	if s.feed.on() {
-		s.feed.recorder.Charge(!cmd.fromSource)
+		s.feed.recorder.Charge(!cmd.FromSource)
 	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.LowDisk = cmd.LowDisk
 	c.User = userAmong(s.setup.users, cmd)
-	c.Restricted = cmd.restricts(c.User)
+	c.Restricted = cmd.Restricts(c.User)
 	seed, seeded := cmd.Counts.Seed()
 	if seeded && c.Logged {
 		s.seeded = seededDraws{on: true, seed: seed}
@@ -282,7 +282,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if a.deferredRefusal != "" && !s.budget.Overdrawn() && !foundPresent(c.Out[before:]) {
 		s.budget.Abandon(a.deferredRefusal)
 	}
-	if s.indexes.Grown() && !a.grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
+	if s.indexes.Grown() && !a.Grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
 	}
 	if a.read.exceeded(len(c.Out)-before) && c.Going() {
@@ -319,7 +319,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		}
 		s.publisher.pending = nil
 		c.Out = resp.AppendError(c.Out[:before], s.overdraft())
-		s.stats.overruns.record(a.spec.Name, s.overdraft(), c.Logged, s.attempt.running || s.trial.running)
+		s.stats.overruns.record(a.Spec.Name, s.overdraft(), c.Logged, s.attempt.running || s.trial.running)
 	} else if s.attempt.riding {
 		s.endRide(c, a)
 	} else {
@@ -329,9 +329,9 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.tracer.command(cmd, a)
 		s.commit()
 		if c.Logged {
-			s.blame(cmd, a.spec, a.transaction)
+			s.blame(cmd, a.Spec, a.Transaction)
 		}
-		s.observers.finalReads(a.transaction)
+		s.observers.finalReads(a.Transaction)
 		s.countLookups(c)
 	}
 	if seeded && c.Logged {
@@ -343,19 +343,19 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 
 // denialOf checks the rights for a command. A transaction checks those for its commands when it runs them.
 func denialOf(c *command.Call, cmd *Command, a *admission) acl.Denial {
-	d := cmd.Purpose.checkIn(c.DB, c.User, a.key, c.Budget)
-	if d.Reason != acl.Allowed || a.transaction != nil {
+	d := cmd.Purpose.CheckIn(c.DB, c.User, a.Key, c.Budget)
+	if d.Reason != acl.Allowed || a.Transaction != nil {
 		return d
 	}
-	return c.Deny(a.spec, c.Args)
+	return c.Deny(a.Spec, c.Args)
 }
 
 // run runs a permitted command or transaction.
 func (s *Store) run(c *command.Call, a *admission) {
-	if a.transaction != nil {
-		s.transact(c, a.transaction)
+	if a.Transaction != nil {
+		s.transact(c, a.Transaction)
 	} else {
-		c.Run(a.spec)
+		c.Run(a.Spec)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -387,7 +388,7 @@ func attacks(includes func(command string) bool, visit func(name string, spec *S
 			}
 			if keys := spec.Keys(line); len(keys) > 0 {
 				id := NewSessionID(0, 1).String()
-				visit(name+"/once", spec, slices.Concat([][]byte{[]byte(onceName), keys[0], []byte(id), []byte("1")}, line))
+				visit(name+"/once", spec, slices.Concat([][]byte{[]byte(request.OnceName), keys[0], []byte(id), []byte("1")}, line))
 			}
 			size := 0
 			for _, word := range line {

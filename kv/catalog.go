@@ -65,7 +65,7 @@ func ofMember(word []byte) bool {
 
 func blockingTraits(r Resolved, args [][]byte) relay.Traits {
 	t := relay.Traits{Write: r.Spec.IsWrite(), Query: !r.Spec.IsWrite()}
-	switch p, refusal := r.Prepare(0, new(Scratch)); {
+	switch p, refusal := PrepareResolved(r, 0, new(Scratch)); {
 	case refusal != nil:
 	case p.Blocks():
 		t.Blocks, t.Timeout = true, p.Wait().Timeout
@@ -78,7 +78,7 @@ func blockingTraits(r Resolved, args [][]byte) relay.Traits {
 // RESP2 implements [relay.Catalog].
 func (catalog) RESP2(args [][]byte, reply []byte) []byte {
 	if r, refusal := commands.Resolve(args); refusal == "" {
-		p, _ := r.PrepareQueued(0)
+		p, _ := PrepareResolved(r, 0, nil)
 		reply = p.Reshape(reply)
 	}
 	return resp.AppendRESP2(nil, reply)

@@ -145,14 +145,14 @@ func sentName(spec *Spec) string {
 
 // recordAdmitted counts an admitted command that has keys in several shards, or another database than 0.
 func (k *clusterCheck) recordAdmitted(cmd *Command, a *admission, date int64) {
-	if a.spec == nil || bytes.HasPrefix(a.key, []byte(ImportPrefix)) {
+	if a.Spec == nil || bytes.HasPrefix(a.Key, []byte(ImportPrefix)) {
 		return // refused, or of an import
 	}
-	if !inspects(a.spec) {
+	if !inspects(a.Spec) {
 		k.recordDatabase(cmd.DB, date)
 	}
-	if a.crossed {
-		k.record(a.spec, crossesShards, date, func() [][]byte { return crossing(a.spec.Keys(cmd.Args)) })
+	if a.Crossed {
+		k.record(a.Spec, crossesShards, date, func() [][]byte { return crossing(a.Spec.Keys(cmd.Args)) })
 	}
 }
 
@@ -186,14 +186,14 @@ func (k *clusterCheck) recordWaiter(w *Waiter, date int64) {
 // checkDeclared counts a command of a script in a plain group, if its keys could lie in another group
 // than the declared ones.
 func (h *scriptHost) checkDeclared(a *admission, args [][]byte) {
-	if h.keyed && !a.crossed && a.shard == h.shard {
+	if h.keyed && !a.Crossed && a.Shard == h.shard {
 		return
 	}
 	recordForCluster(h.outer, undeclaredKey, func() [][]byte {
 		if !h.keyed {
-			return [][]byte{a.key}
+			return [][]byte{a.Key}
 		}
-		return crossing(append([][]byte{h.outer.Args[3]}, a.spec.Keys(args)...))
+		return crossing(append([][]byte{h.outer.Args[3]}, a.Spec.Keys(args)...))
 	})
 }
 

@@ -14,9 +14,9 @@ import (
 // undo, the budget runs out after the last step.
 func ApplyWithin(s *Store, cmd Command, limit int, undo bool) (reply string, cost int) {
 	a, refusal := s.admit(&cmd)
-	if refusal == "" && command.Runs(a.spec) {
-		spec := a.spec
-		a.spec = command.WithRun(*spec, func(c *command.Call) {
+	if refusal == "" && command.Runs(a.Spec) {
+		spec := a.Spec
+		a.Spec = command.WithRun(*spec, func(c *command.Call) {
 			c.Budget.Left = limit
 			c.Run(spec)
 			if cost = limit - max(c.Budget.Left, 0); undo {

@@ -7,17 +7,15 @@ import (
 	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/types"
 )
 
-const (
-	onceName     = "diskv.once"
-	databaseName = "diskv.db"
-)
+const databaseName = "diskv.db"
 
 // commands is the table of all commands.
-var commands = NewTable(keyCommands...).With(storeCommands...)
+var commands = request.NewTable(keyCommands...).With(storeCommands...)
 
 // keyCommands are the commands that see only keys and their indexes.
 var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
@@ -111,7 +109,18 @@ var storeCommands = command.Group("server", []command.Entry{
 	// Prepare unwraps DISKV.ONCE key session number command ..., and DISKV.DB index command ...
 	{Name: databaseName, Arity: -3, Flags: Write | NoMulti,
 		Syntax: "#index command [arg...]", Group: "generic", Since: "0.1.0", Complexity: "That of the command.", Summary: "Execute a command in a database"},
-	{Name: onceName, Arity: -5, Flags: Write | DenyOOM | NoMulti, Keys: command.OneKey("RW access update"),
+	{Name: request.OnceName, Arity: -5, Flags: Write | DenyOOM | NoMulti, Keys: command.OneKey("RW access update"),
 		Syntax: "@key session #number command [arg...]",
 		Group:  "generic", Since: "0.1.0", Complexity: "Depends on the command.", Summary: "Execute a command exactly once, however often it is sent"},
 })
+
+// Commands returns the table of this package's commands.
+func Commands() *Table { return commands }
+
+// Lookup returns the command of this package with the given name, in upper or
+// lower case.
+func Lookup(name []byte) (*Spec, bool) { return commands.Lookup(name) }
+
+// Find returns the command or subcommand of this package that the arguments
+// name.
+func Find(args [][]byte) (*Spec, bool) { return commands.Find(args) }

@@ -17,7 +17,7 @@ func createsIfAbsent(spec *Spec) bool {
 
 // mayFindPresent reports whether only the state can tell if a command creates something.
 func (s *Store) mayFindPresent(a *admission) bool {
-	return s.has(release.DrainingWorkers) && createsIfAbsent(a.spec)
+	return s.has(release.DrainingWorkers) && createsIfAbsent(a.Spec)
 }
 
 // foundPresent reports whether the reply to such a command says that its group or consumer exists.

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/state/undomark"
 	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 )
 
 // Deletion is a mass deletion by a client, which an operator should hear of.
@@ -88,13 +89,13 @@ func (c *culprits) count(change *keyspace.Change, j *keyspace.Journal) {
 }
 
 // blame records a logged command after its commit. Keys that leave by MIGRATE or at the source of the group are no loss here.
-func (s *Store) blame(cmd *Command, spec *Spec, t *transaction) {
+func (s *Store) blame(cmd *Command, spec *Spec, t *request.Transaction) {
 	c, now := &s.stats.culprits, time.Duration(s.logTime)
 	if spec == transactionSpec {
 		s.followUndo(cmd.Args)
 	}
 	drops := s.indexes.DroppingSince(s.space.Slot)
-	if !drops && !c.watch.Needs(&c.effect, now) || cmd.fromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
+	if !drops && !c.watch.Needs(&c.effect, now) || cmd.FromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
 		return
 	}
 	w := deletions.Write{
@@ -102,23 +103,13 @@ func (s *Store) blame(cmd *Command, spec *Spec, t *transaction) {
 		User: cmd.User, Client: cmd.Client, Command: spec.Name,
 	}
 	if t != nil && c.effect.Flushed > 0 {
-		w.Command = t.soleWrite().Name
+		w.Command = t.SoleWrite(transactionSpec).Name
 	}
 	s.judgeWrite(&w)
 	if drops {
 		c.drop = w
 		c.drop.Client = bytes.Clone(w.Client)
 	}
-}
-
-// soleWrite returns the only write of a transaction, or else the transaction itself. A member that forwards a flush to all
-// groups wraps it in a transaction, which the client has never sent.
-func (t *transaction) soleWrite() *Spec {
-	writes := slices.DeleteFunc(slices.Clone(t.commands), func(c admitted) bool { return c.spec.Flags&Write == 0 })
-	if len(writes) != 1 {
-		return transactionSpec
-	}
-	return writes[0].spec
 }
 
 // judgeWrite records the last commit as a write. The member keeps its files for whatever is announced, even if the data has grown.

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -76,17 +77,17 @@ func (s *Store) beyondDrainReserve() bool {
 }
 
 // onlyMoves reports whether a command or transaction needs more space only to move elements.
-func onlyMoves(spec *Spec, args [][]byte, t *transaction) bool {
+func onlyMoves(spec *Spec, args [][]byte, t *request.Transaction) bool {
 	if t != nil {
-		return !slices.ContainsFunc(t.commands, func(c admitted) bool { return !onlyMoves(c.spec, c.args, nil) })
+		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !onlyMoves(c.Spec, c.Args, nil) })
 	}
 	return spec.Flags&DenyOOM == 0 || spec.Flags&command.Moves != 0 || isSecondStep(spec, args)
 }
 
 // completesMove reports whether a command or transaction needs more space only for the second step of a move: see drain_libraries.go.
-func completesMove(spec *Spec, args [][]byte, t *transaction) bool {
+func completesMove(spec *Spec, args [][]byte, t *request.Transaction) bool {
 	if t != nil {
-		return !slices.ContainsFunc(t.commands, func(c admitted) bool { return !completesMove(c.spec, c.args, nil) })
+		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !completesMove(c.Spec, c.Args, nil) })
 	}
 	return spec.Flags&DenyOOM == 0 || isSecondStep(spec, args)
 }

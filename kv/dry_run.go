@@ -7,6 +7,7 @@ import (
 	"diskv/internal/state/cold"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -84,7 +85,7 @@ func (s *Store) runDry(dst []byte, now int64, a *admission, purpose dryPurpose) 
 		return result
 	}
 	s.releaseEffects(c.Now)
-	if a.crossed || s.decoded.DB != 0 {
+	if a.Crossed || s.decoded.DB != 0 {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, c.Now+s.wallOffset)
 	}
 	result.reply = c.Out
@@ -93,7 +94,7 @@ func (s *Store) runDry(dst []byte, now int64, a *admission, purpose dryPurpose) 
 
 // mayBeTried reports whether a write may come as a query.
 func (s *Store) mayBeTried(cmd *Command, a *admission) bool {
-	return a.spec.RunsScript() || idlewrite.KindOf(a.spec.Name, cmd.Args) != 0 || cmd.LowDisk || s.trial.refusals.allowed
+	return a.Spec.RunsScript() || idlewrite.KindOf(a.Spec.Name, cmd.Args) != 0 || cmd.LowDisk || s.trial.refusals.allowed
 }
 
 // try runs the decoded write as a trial. It appends no reply if the write needs the log, or must be retried.
@@ -120,15 +121,15 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 		c.NeedLog()
 		return
 	}
-	if t.endsBeforeChange(a.spec) || loadsProgram(a.spec) {
+	if t.endsBeforeChange(a.Spec) || loadsProgram(a.Spec) {
 		c.Trial = true
 		c.NowIsBound = false // no such reply shows the time, and a poll that is idle at a later time is idle now
 	}
 	s.run(c, a)
 	t.result.effect = s.dryEffect(c)
-	byLog := func(part admitted) bool { return !part.write && differsInLog(part.spec) }
+	byLog := func(part request.Part) bool { return !part.Write && differsInLog(part.Spec) }
 	changed := t.result.effect == dryChanges
-	if t.purpose != forReply || changed || a.transaction != nil && slices.ContainsFunc(a.transaction.commands, byLog) {
+	if t.purpose != forReply || changed || a.Transaction != nil && slices.ContainsFunc(a.Transaction.Commands, byLog) {
 		c.NeedLog()
 	}
 	if !cmd.LowDisk && !c.MustRetry && s.missesDeletion() {
@@ -142,16 +143,16 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 // admitDry decides whether a command runs dry, and otherwise returns its effect. It may defer a refusal to the end of the command.
 func (s *Store) admitDry(c *command.Call, cmd *Command, a *admission) (effect dryEffect, runs bool) {
 	switch purpose := s.trial.purpose; {
-	case purpose == forRefusal || a.spec.RunsScript(): // their host checks each command
+	case purpose == forRefusal || a.Spec.RunsScript(): // their host checks each command
 		return dryUnknown, true
-	case (purpose == forEffect || cmd.LowDisk || s.trial.refusals.on && a.mayGrow) && a.isUndoable():
+	case (purpose == forEffect || cmd.LowDisk || s.trial.refusals.on && a.MayGrow) && a.isUndoable():
 		return dryUnchanged, s.refuseOrDefer(cmd, a) == ""
 	case a.refusal(s.shortages(cmd, a)) != "":
 		return dryUnchanged, false
-	case loadsProgram(a.spec) && s.Sharded(): // it renews the script at groups that have dropped it
+	case loadsProgram(a.Spec) && s.Sharded(): // it renews the script at groups that have dropped it
 		return dryUnknown, false
 	}
-	return dryUnknown, isOftenIdle(c, a.spec, c.Args)
+	return dryUnknown, isOftenIdle(c, a.Spec, c.Args)
 }
 
 // isOftenIdle reports whether a write is worth a dry run on any disk. It is not if a blocked client is about to change one of its keys.

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -31,29 +32,29 @@ func (s *Store) shortages(cmd *Command, a *admission) conditions {
 	if cmd.Waiting || cmd.Purpose == ForRefund {
 		return c
 	}
-	if !a.grows {
-		c.pausesWorker = s.pausesWorker(a.spec, cmd.Args)
+	if !a.Grows {
+		c.pausesWorker = s.pausesWorker(a.Spec, cmd.Args)
 		return c
 	}
-	c.full = s.lacksMemoryFor(a.spec, cmd.Args, a.transaction)
-	c.lowDisk = cmd.LowDisk && !s.movesFreely(a.spec, cmd.Args, a.transaction)
-	if (c.full || c.lowDisk) && s.renews(&s.space.DBs[cmd.DB], a.spec, cmd.Args) {
+	c.full = s.lacksMemoryFor(a.Spec, cmd.Args, a.Transaction)
+	c.lowDisk = cmd.LowDisk && !s.movesFreely(a.Spec, cmd.Args, a.Transaction)
+	if (c.full || c.lowDisk) && s.renews(&s.space.DBs[cmd.DB], a.Spec, cmd.Args) {
 		c.full = c.full && s.beyondDrainReserve()
 		c.lowDisk = false
 	}
-	if (c.full || c.lowDisk) && (s.loadsForWorker(a.spec, cmd.Args) || s.reloads(a.spec, cmd.Args)) {
+	if (c.full || c.lowDisk) && (s.loadsForWorker(a.Spec, cmd.Args) || s.reloads(a.Spec, cmd.Args)) {
 		c.full, c.lowDisk = false, false
 	}
 	return c
 }
 
 // movesFreely reports whether a command with the flag DenyOOM counts as no growth.
-func (s *Store) movesFreely(spec *Spec, args [][]byte, t *transaction) bool {
+func (s *Store) movesFreely(spec *Spec, args [][]byte, t *request.Transaction) bool {
 	return s.has(release.DrainingWorkers) && onlyMoves(spec, args, t)
 }
 
 // lacksMemoryFor reports whether the memory limit refuses a command with that flag.
-func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *transaction) bool {
+func (s *Store) lacksMemoryFor(spec *Spec, args [][]byte, t *request.Transaction) bool {
 	switch {
 	case !s.fullForClients(0):
 		return false

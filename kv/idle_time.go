@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -26,7 +27,7 @@ func (p *Prepared) AsksIdleTime() bool {
 	if p.transaction == nil {
 		return p.spec == idleTimeSpec
 	}
-	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec == idleTimeSpec })
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec == idleTimeSpec })
 }
 
 // IdleKeys calls visit for each key whose idle time the command asks for.
@@ -38,12 +39,12 @@ func (p *Prepared) IdleKeys(visit func(db uint8, key []byte)) {
 		}
 		return
 	}
-	for _, c := range p.transaction.commands {
-		switch c.spec {
+	for _, c := range p.transaction.Commands {
+		switch c.Spec {
 		case idleTimeSpec:
-			visit(db, c.args[2])
+			visit(db, c.Args[2])
 		case selectSpec:
-			if next, refusal := ParseDatabase(c.args[1], p.Command.databases(), false); refusal == "" {
+			if next, refusal := ParseDatabase(c.Args[1], p.Command.DatabaseCount(), false); refusal == "" {
 				db = next
 			}
 		}

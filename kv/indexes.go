@@ -63,7 +63,7 @@ var (
 )
 
 func (e *storeEnv) IndexSet() *search.Set    { return &e.indexes }
-func (e *storeEnv) InTransaction() bool      { return e.admitted.transaction != nil }
+func (e *storeEnv) InTransaction() bool      { return e.admitted.Transaction != nil }
 func (e *storeEnv) Indexes() search.Snapshot { return e.indexes.Present() }
 func (e *viewEnv) Indexes() search.Snapshot  { return e.indexes }
 

@@ -41,8 +41,8 @@ var evictSpec, _ = commands.Lookup([]byte(evictCommand))
 
 func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named bool) {
 	cmd := &l.decoded
-	defer cmd.release()
-	if cmd.decode(encoded, release.Current) != nil {
+	defer cmd.Release()
+	if cmd.Decode(encoded, release.Current) != nil {
 		return false // such as a step of a migration
 	}
 	r, refusal := commands.Resolve(cmd.Args)
@@ -62,14 +62,14 @@ func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named b
 		return visitKeys(r.Spec, cmd.Args, visit)
 	}
 	var a admission
-	if a.admitAs(r.Spec, cmd.Args, nil) != "" {
+	if a.AdmitAs(commands, r.Spec, cmd.Args, nil) != "" {
 		return false
 	}
-	for _, w := range a.transaction.watched {
-		visit(w.key)
+	for _, w := range a.Transaction.Watched {
+		visit(w.Key)
 	}
-	for _, c := range a.transaction.commands {
-		if !visitKeys(c.spec, c.args, visit) {
+	for _, c := range a.Transaction.Commands {
+		if !visitKeys(c.Spec, c.Args, visit) {
 			return false
 		}
 	}

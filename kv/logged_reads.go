@@ -9,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 )
 
 // A rider can fail after the write behind it is in the log. If that write deletes its key, the value is gone. So a member logs
@@ -41,7 +42,7 @@ func (l readLimit) exceeded(size int) bool { return l.applies && int64(size) > l
 // limitOfRead returns the limit of a command that its pipeline has admitted.
 func (s *Store) limitOfRead(cmd *Command, a *admission) readLimit {
 	switch {
-	case a.write || !cmd.OpensCount && !cmd.Counted || !s.has(release.BoundedLoggedReads):
+	case a.Write || !cmd.OpensCount && !cmd.Counted || !s.has(release.BoundedLoggedReads):
 		return readLimit{}
 	case cmd.Owner == OwnedByProxy:
 		return readLimit{true, s.pipeline.replies.bound}
@@ -94,14 +95,14 @@ func (p *Prepared) readsUnnamed() bool {
 	if p.transaction == nil {
 		return command.ReadsUnnamed(p.spec)
 	}
-	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return command.ReadsUnnamed(c.spec) })
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return command.ReadsUnnamed(c.Spec) })
 }
 
 // OnlyReads reports whether the command changes nothing, even if it goes through the log as an operation of a session. It is not
 // meant for embedding.
 func (p *Prepared) OnlyReads() bool {
 	if p.transaction != nil {
-		return p.transaction.lastWrite() < 0
+		return p.transaction.LastWrite() < 0
 	}
 	return p.spec != nil && !p.spec.IsWrite()
 }

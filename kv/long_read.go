@@ -78,8 +78,8 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	v.RecentNodes = nil
 	v.Settings = &r.env.settings
 	v.Args = s.decoded.Args
-	v.Shard = a.shard
-	v.Crossed = a.crossed
+	v.Shard = a.Shard
+	v.Crossed = a.Crossed
 	v.Budget = &r.budget
 	v.Out = nil
 	v.Sink = r.send
@@ -101,7 +101,7 @@ func (r *LongRead) open() {
 
 // UseRESP2 makes the reply one of RESP2 instead of RESP3. It must precede [LongRead.Parts].
 func (r *LongRead) UseRESP2() {
-	r.resp2, r.converter = true, converterFor(r.of.spec, r.of.transaction, r.call.Args)
+	r.resp2, r.converter = true, converterFor(r.of.Spec, r.of.Transaction, r.call.Args)
 }
 
 // Parts runs the read, once, and yields its reply in parts of about 64 KiB. A part is valid only
@@ -114,20 +114,20 @@ func (r *LongRead) Parts(yield func(part []byte) bool) {
 	defer r.forgetClient()
 	r.budget.PauseEvery(stepWork, r.pause)
 	r.watchMemory()
-	c, t := &r.call, r.of.transaction
+	c, t := &r.call, r.of.Transaction
 	if t == nil {
-		r.run(r.of.spec, acl.Denial.Reply)
+		r.run(r.of.Spec, acl.Denial.Reply)
 		return
 	}
-	c.Array(len(t.commands))
+	c.Array(len(t.Commands))
 	c.Flush()
-	for i := 0; i < len(t.commands) && c.Spend(work.Command); i++ {
-		inner := &t.commands[i]
-		c.Args = inner.args
-		c.Shard = inner.shard
-		c.Crossed = inner.crossed
-		if r.run(inner.spec, acl.Denial.InTransaction) {
-			r.env.notes().counted.Executed(inner.spec, r.failed)
+	for i := 0; i < len(t.Commands) && c.Spend(work.Command); i++ {
+		inner := &t.Commands[i]
+		c.Args = inner.Args
+		c.Shard = inner.Shard
+		c.Crossed = inner.Crossed
+		if r.run(inner.Spec, acl.Denial.InTransaction) {
+			r.env.notes().counted.Executed(inner.Spec, r.failed)
 		}
 	}
 }

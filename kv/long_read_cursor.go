@@ -12,7 +12,7 @@ var (
 	_ search.Pager = (*viewEnv)(nil)
 )
 
-func (e *storeEnv) MayMoveToView() bool { return e.attempt.running && e.admitted.transaction == nil }
+func (e *storeEnv) MayMoveToView() bool { return e.attempt.running && e.admitted.Transaction == nil }
 func (*storeEnv) Cursors() paging.Table { return nil }
 
 func (*viewEnv) MayMoveToView() bool     { return false }
@@ -21,7 +21,7 @@ func (e *viewEnv) Cursors() paging.Table { return e.cursors }
 // UseCursors lets the read open a cursor, or continue one. It must precede [LongRead.Parts]. A read that has opened
 // a cursor goes on after Parts, and needs its view until that cursor is closed.
 func (r *LongRead) UseCursors(t paging.Table) {
-	if r.of.transaction == nil {
+	if r.of.Transaction == nil {
 		r.env.cursors = viewTable{t, r}
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/state/diskspace"
 	"diskv/internal/state/feedqueue"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/spill"
 	"diskv/shard"
 )
@@ -125,11 +126,11 @@ func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission))
 	defer func() { s.pausing.pause = pausing }()
 	defer s.endCommand()
 	cmd := &s.decoded
-	if cmd.decode(encoded, s.level) != nil {
+	if cmd.Decode(encoded, s.level) != nil {
 		return
 	}
 	a, refusal := s.admit(cmd)
-	if refusal == "" && (!a.keyed || s.shards.Serves(a.shard)) && !s.isRepeated(cmd) {
+	if refusal == "" && (!a.Keyed || s.shards.Serves(a.Shard)) && !s.isRepeated(cmd) {
 		examine(cmd, a)
 	}
 }
@@ -137,13 +138,13 @@ func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission))
 func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now int64, space LogSpace) string {
 	size := int64(len(encoded))
 	switch {
-	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, a):
+	case size > space.ForDeletions && !s.flushesKeys(cmd.DB, &a.Admission):
 		return errFull
-	case size > space.ForWrites && !s.isVital(cmd.DB, a, cmd.Args):
+	case size > space.ForWrites && !s.isVital(cmd.DB, &a.Admission, cmd.Args):
 		return errNearlyFull
-	case size > space.ForWrites && deletesKeys(a) && !s.flushesKeys(cmd.DB, a) && !space.affords(size, s.deletedBytes(cmd, a)):
+	case size > space.ForWrites && deletesKeys(a) && !s.flushesKeys(cmd.DB, &a.Admission) && !space.affords(size, s.deletedBytes(cmd, a)):
 		return errSmallDeletion
-	case space.NoRewrites && s.mayRewrite(encoded, a) && !s.isVital(cmd.DB, a, cmd.Args):
+	case space.NoRewrites && s.mayRewrite(encoded, a) && !s.isVital(cmd.DB, &a.Admission, cmd.Args):
 		return errNoRewrites
 	}
 	if size > space.ForWrites && !deletesKeys(a) {
@@ -156,7 +157,7 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 		return ""
 	case s.shortages(cmd, a).lowDisk:
 		return s.refuseGrowth(now, a)
-	case a.mayGrow:
+	case a.MayGrow:
 		return s.refuseScripts(now, a, size)
 	}
 	return ""
@@ -192,8 +193,8 @@ func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
 
 // mayRunToEnd reports whether a dry run can roll back all plain writes of a transaction. The host of a script checks its commands.
 func (a *admission) mayRunToEnd() bool {
-	lasts := func(c admitted) bool { return c.write && !c.spec.RunsScript() && !rollsBack(c.spec) }
-	return a.transaction == nil || !slices.ContainsFunc(a.transaction.commands, lasts)
+	lasts := func(c request.Part) bool { return c.Write && !c.Spec.RunsScript() && !rollsBack(c.Spec) }
+	return a.Transaction == nil || !slices.ContainsFunc(a.Transaction.Commands, lasts)
 }
 
 // rollsBack reports whether a write leaves no trace in a dry run. A message leaves only when its command commits.
@@ -202,7 +203,7 @@ func rollsBack(spec *Spec) bool { return undoableWrites[spec] || spec.Flags&PubS
 // mayRewrite reports whether a write may change a value that is on disk. A script need not declare its keys, so it counts once the
 // changed values have filled their memory.
 func (s *Store) mayRewrite(encoded []byte, a *admission) bool {
-	return s.values.Rewrites(encoded) > 0 || a.mayGrow && s.values.Overfull()
+	return s.values.Rewrites(encoded) > 0 || a.MayGrow && s.values.Overfull()
 }
 
 // isRepeated reports whether the session of a command answers it without running it.
@@ -210,62 +211,62 @@ func (s *Store) isRepeated(cmd *Command) bool {
 	if !cmd.Session.IsValid() {
 		return false
 	}
-	_, kept, refusal := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+	_, kept, refusal := s.sessions.Admit(cmd.Session, cmd.Seq, cmd.SessionOwner(), s.now())
 	return kept != nil || refusal != ""
 }
 
 // flushesKeys reports whether a command is a flush that finds keys. It can follow itself only after another write.
-func (s *Store) flushesKeys(db uint8, a *admission) bool {
-	return a.spec.Name == "flushall" && s.space.Keys > 0 || a.spec.Name == "flushdb" && s.space.DBs[db].Keys > 0
+func (s *Store) flushesKeys(db uint8, a *request.Admission) bool {
+	return a.Spec.Name == "flushall" && s.space.Keys > 0 || a.Spec.Name == "flushdb" && s.space.DBs[db].Keys > 0
 }
 
 var keyDeletions = specsOf("del", "unlink", "getdel")
 
 // isVital reports whether a write may take the last space of a disk: it deletes a key, completes a pop, or has no keys and is an operator's.
-func (s *Store) isVital(db uint8, a *admission, args [][]byte) bool {
+func (s *Store) isVital(db uint8, a *request.Admission, args [][]byte) bool {
 	switch {
-	case a.transaction != nil:
-		vital := func(c admitted) bool { return c.write && s.isVital(db, &c.admission, c.args) }
-		other := func(c admitted) bool { return c.write && !keyDeletions[c.spec] && !vital(c) }
-		return slices.ContainsFunc(a.transaction.commands, vital) && !slices.ContainsFunc(a.transaction.commands, other)
-	case keyDeletions[a.spec]:
+	case a.Transaction != nil:
+		vital := func(c request.Part) bool { return c.Write && s.isVital(db, &c.Admission, c.Args) }
+		other := func(c request.Part) bool { return c.Write && !keyDeletions[c.Spec] && !vital(c) }
+		return slices.ContainsFunc(a.Transaction.Commands, vital) && !slices.ContainsFunc(a.Transaction.Commands, other)
+	case keyDeletions[a.Spec]:
 		return slices.ContainsFunc(args[1:], func(key []byte) bool {
 			_, present := s.space.DBs[db].Get(shard.Of(key), key)
 			return present
 		})
-	case a.spec.Name == "flushall" || a.spec.Name == "flushdb":
+	case a.Spec.Name == "flushall" || a.Spec.Name == "flushdb":
 		return s.flushesKeys(db, a)
-	case a.keyed:
-		return savesTakenJob(a.spec, args)
+	case a.Keyed:
+		return savesTakenJob(a.Spec, args)
 	}
-	return !a.grows && !a.mayGrow && !a.spec.MayPublish() && a.spec.Name != feedqueue.Command
+	return !a.Grows && !a.MayGrow && !a.Spec.MayPublish() && a.Spec.Name != feedqueue.Command
 }
 
 // deletesKeys reports whether a vital write frees space. Any other one can be repeated for ever. So can a transaction with a flush,
 // until the first one of its pipeline is applied.
 func deletesKeys(a *admission) bool {
-	if a.transaction != nil {
-		return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !keyDeletions[c.spec] })
+	if a.Transaction != nil {
+		return !slices.ContainsFunc(a.Transaction.Commands, func(c request.Part) bool { return c.Write && !keyDeletions[c.Spec] })
 	}
-	return keyDeletions[a.spec] || a.spec.Name == "flushall" || a.spec.Name == "flushdb"
+	return keyDeletions[a.Spec] || a.Spec.Name == "flushall" || a.Spec.Name == "flushdb"
 }
 
 // partsOf returns the commands of a transaction, or the command itself.
-func partsOf(cmd *Command, a *admission) []admitted {
-	if a.transaction != nil {
-		return a.transaction.commands
+func partsOf(cmd *Command, a *admission) []request.Part {
+	if a.Transaction != nil {
+		return a.Transaction.Commands
 	}
-	return []admitted{{*a, cmd.Args}}
+	return []request.Part{{Admission: a.Admission, Args: cmd.Args}}
 }
 
 // deletedBytes returns the size of the items that a command or transaction deletes by name. Each item counts once.
 func (s *Store) deletedBytes(cmd *Command, a *admission) (bytes int64) {
 	seen := map[string]bool{}
 	for _, c := range partsOf(cmd, a) {
-		if !keyDeletions[c.spec] {
+		if !keyDeletions[c.Spec] {
 			continue
 		}
-		for _, key := range c.spec.Keys(c.args) {
+		for _, key := range c.Spec.Keys(c.Args) {
 			if it, present := s.space.DBs[cmd.DB].Get(shard.Of(key), key); present && !seen[string(key)] {
 				seen[string(key)] = true
 				bytes += it.Size()

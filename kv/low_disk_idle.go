@@ -3,6 +3,8 @@ package kv
 import (
 	"slices"
 	"strings"
+
+	"diskv/kv/internal/request"
 )
 
 // A producer that retries the pipeline LREM, RPUSH on MISCONF sends removals that remove nothing. If the log took them, they would use
@@ -33,10 +35,10 @@ func isOwn(s *Spec) bool { return strings.HasPrefix(s.Name, "diskv.") }
 
 // isUndoable reports whether a trial can undo a plain write or a transaction.
 func (a *admission) isUndoable() bool {
-	if a.transaction == nil {
-		return undoableWrites[a.spec]
+	if a.Transaction == nil {
+		return undoableWrites[a.Spec]
 	}
-	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.write && !undoableWrites[c.spec] && !c.spec.RunsScript() })
+	return !slices.ContainsFunc(a.Transaction.Commands, func(c request.Part) bool { return c.Write && !undoableWrites[c.Spec] && !c.Spec.RunsScript() })
 }
 
 // foresee runs the decoded write dry, as on a low disk. It must be undoable.
@@ -57,7 +59,7 @@ func (s *Store) MayBeIdle(encoded []byte, now int64) bool {
 // must stay out. One whose dry run has not ended always passes, because it may delete. [Store.RefuseOnLowDisk] counts scripts.
 func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 	s.examineWrite(encoded, func(cmd *Command, a *admission) {
-		if a.mayGrow {
+		if a.MayGrow {
 			return
 		}
 		if effect := s.idleEffect(cmd, a, now); effect == dryUnchanged {
@@ -72,7 +74,7 @@ func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
 	switch {
 	case !s.isJudgedAsIdle(cmd, a):
 		return dryChanges
-	case s.reloads(a.spec, cmd.Args):
+	case s.reloads(a.Spec, cmd.Args):
 		return dryUnchanged
 	case !a.isUndoable():
 		return dryChanges
@@ -82,7 +84,7 @@ func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
 
 // isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway take no space.
 func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
-	if !a.write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
+	if !a.Write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
 		return false
 	}
 	return !s.shortages(cmd, a).lowDisk || s.mayFindPresent(a)

@@ -57,7 +57,7 @@ func (m *machine) doArgs(a [][]byte) string {
 	if text != "" {
 		return string(resp.AppendError(nil, text))
 	}
-	p, refusal := r.Prepare(0, &kv.Scratch{Level: m.store.Level()})
+	p, refusal := kv.PrepareResolved(r, 0, &kv.Scratch{Level: m.store.Level()})
 	if refusal != nil {
 		return string(refusal)
 	}

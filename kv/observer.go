@@ -2,10 +2,10 @@ package kv
 
 import (
 	"iter"
-	"slices"
 
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -102,52 +102,30 @@ func (o *observers) shardLeft(id shard.ID, d *keyspace.ShardData) {
 // EarlyReads returns those [Prepared.Reads] of a transaction that the store does not report. It reports the reads of scripts, and
 // all those of a transaction that may write.
 func (p *Prepared) EarlyReads() (keys [][]byte) {
-	if p.transaction == nil || p.transaction.lastWrite() >= 0 {
+	if p.transaction == nil || p.transaction.LastWrite() >= 0 {
 		return nil
 	}
-	for _, c := range p.transaction.commands {
-		if command.Cacheable(c.spec) && !c.spec.RunsScript() {
-			keys = append(keys, c.spec.Keys(c.args)...)
+	for _, c := range p.transaction.Commands {
+		if command.Cacheable(c.Spec) && !c.Spec.RunsScript() {
+			keys = append(keys, c.Spec.Keys(c.Args)...)
 		}
 	}
 	return keys
 }
 
-// lastWrite returns the index of the last command that may write, or -1.
-func (t *transaction) lastWrite() int {
-	for i, c := range slices.Backward(t.commands) {
-		if c.write {
-			return i
-		}
-	}
-	return -1
-}
-
 // reportReads reports the keys that a command of a transaction reads before a write. Like those of a script, they wait
 // for the commit, which knows whether that write has changed them.
-func reportReads(c *command.Call, part *admitted) {
-	if command.Cacheable(part.spec) && !part.spec.RunsScript() {
-		for _, key := range part.spec.Keys(part.args) {
+func reportReads(c *command.Call, part *request.Part) {
+	if command.Cacheable(part.Spec) && !part.Spec.RunsScript() {
+		for _, key := range part.Spec.Keys(part.Args) {
 			c.Env.Read(key)
 		}
 	}
 }
 
-func (t *transaction) finalReads() (keys [][]byte) {
-	for _, c := range slices.Backward(t.commands) {
-		if c.write {
-			return keys
-		}
-		if command.Cacheable(c.spec) {
-			keys = append(keys, c.spec.Keys(c.args)...)
-		}
-	}
-	return nil
-}
-
-func (o *observers) finalReads(t *transaction) {
+func (o *observers) finalReads(t *request.Transaction) {
 	if t != nil && o.cache != nil {
-		for _, key := range t.finalReads() {
+		for _, key := range t.FinalReads() {
 			o.cache.Read(key)
 		}
 	}

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"diskv/internal/release"
-	"diskv/internal/state/clienttag"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -64,7 +64,7 @@ func (s *Store) reviewOwed(cmd *Command, spec *Spec, reply []byte) {
 	case !count.open || !s.has(release.WaitersFirst):
 	case cmd.Counted:
 		o.list = slices.DeleteFunc(o.list, func(k owedKey) bool { return !k.missed })
-	case (missed || cmd.othersWait) && blocks(spec, cmd.Args) && spec.IsWrite():
+	case (missed || cmd.OthersWait) && blocks(spec, cmd.Args) && spec.IsWrite():
 		p := Prepared{spec: spec, Command: *cmd}
 		o.add(cmd.DB, new(p.Wait()), missed)
 	}
@@ -94,9 +94,5 @@ func (s *Store) Yields(encoded []byte) bool {
 	if _, body, headed := origin.Cut(encoded); headed {
 		encoded = body
 	}
-	_, encoded = clienttag.Cut(encoded)
-	encoded, _ = cutMark(encoded, followsMark)
-	encoded, _ = cutMark(encoded, lowDiskMark)
-	_, counted := cutMark(encoded, countedMark)
-	return counted
+	return request.IsCounted(encoded)
 }

@@ -3,10 +3,10 @@ package kv
 import (
 	"bytes"
 
-	"diskv/internal/state/clienttag"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -72,8 +72,8 @@ func (s *Store) Prefetch(commands [][]byte) {
 // addElement begins the search for the element of a collection that the arguments after its key name.
 func (p *prefetch) addElement(it keyspace.Item, rest []byte) {
 	if len(rest) > 0 && it.Piece.Tree() != nil {
-		first, rest, _ := cutField(rest)
-		second, _, _ := cutField(rest)
+		first, rest, _ := request.CutField(rest)
+		second, _, _ := request.CutField(rest)
 		p.elements.Add(it, first, second)
 	}
 }
@@ -112,49 +112,19 @@ func (p *prefetch) load() {
 
 // isQuery reports whether a command is a read without the head of an origin.
 func isQuery(command []byte) bool {
-	_, name, _ := cutName(command)
+	_, name, _ := request.CutName(command)
 	spec, known := commands.Lookup(name)
 	return known && !spec.IsWrite()
-}
-
-// cutName returns the database, the name and the encoded arguments of a command.
-func cutName(command []byte) (db uint8, name, rest []byte) {
-	_, command = clienttag.Cut(command)
-	command, _ = cutMark(command, followsMark)
-	command, _ = cutMark(command, lowDiskMark)
-	command, _, _, _ = cutCountMark(command)
-	if len(command) < commandHead || command[0] < commandVersion || command[0] > countsVersion {
-		return 0, nil, nil
-	}
-	rest = command[commandHead:]
-	if command[1]&commandDatabase != 0 && len(rest) >= commandDatabaseBytes {
-		db, rest = rest[0]%MaxDatabases, rest[commandDatabaseBytes:]
-	}
-	if command[1]&commandSession != 0 {
-		if len(rest) < commandSessionBytes {
-			return 0, nil, nil
-		}
-		rest = rest[commandSessionBytes:]
-	}
-	if command[1]&commandUser != 0 {
-		_, rest, _ = cutField(rest)
-	}
-	skip := 4 // the number of arguments
-	if command[0] >= rightsVersion {
-		skip += commandRightsBytes
-	}
-	name, rest, _ = cutField(rest[min(skip, len(rest)):])
-	return db, name, rest
 }
 
 // likelyKey returns the database, the probable first key and the encoded further arguments of a
 // command. That key is the first argument, except in a script.
 func likelyKey(command []byte) (db uint8, key, rest []byte, ok bool) {
-	db, name, rest := cutName(command)
-	key, rest, ok = cutField(rest)
-	if count, after, _ := cutField(rest); len(count) == 1 && count[0]-'0' <= 9 { // spares most commands the look-up
+	db, name, rest := request.CutName(command)
+	key, rest, ok = request.CutField(rest)
+	if count, after, _ := request.CutField(rest); len(count) == 1 && count[0]-'0' <= 9 { // spares most commands the look-up
 		if spec, known := commands.Lookup(name); known && spec.RunsScript() {
-			key, _, ok = cutField(after)
+			key, _, ok = request.CutField(after)
 			return db, key, nil, ok && count[0] != '0'
 		}
 	}

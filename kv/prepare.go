@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -39,8 +39,8 @@ type Prepared struct {
 	Values int
 
 	mayNeedNoSpace bool
-	spec           *Spec        // of the subcommand, if there is one
-	transaction    *transaction // nil for other commands
+	spec           *Spec                // of the subcommand, if there is one
+	transaction    *request.Transaction // nil for other commands
 }
 
 // Words returns the command as a client sends it. An operation of a session is
@@ -83,8 +83,8 @@ func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 		}
 	}
 	if p.transaction != nil {
-		for _, c := range p.transaction.commands {
-			add(c.spec, c.args)
+		for _, c := range p.transaction.Commands {
+			add(c.Spec, c.Args)
 		}
 	} else if p.Keyed {
 		add(p.spec, p.Command.Args)
@@ -97,7 +97,7 @@ func (p *Prepared) OnlyDeletes() bool {
 	if p.transaction == nil {
 		return onlyDeletes(p.spec, p.Command.Args)
 	}
-	return !slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.write && !onlyDeletes(c.spec, c.args) })
+	return !slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Write && !onlyDeletes(c.Spec, c.Args) })
 }
 
 func onlyDeletes(s *Spec, args [][]byte) bool {
@@ -118,8 +118,8 @@ func (p *Prepared) Programs() (uses, changes bool) {
 		changes = changes || s.Flags&command.StoredPrograms != 0 && s.IsWrite() && !s.RunsScript()
 	}
 	if p.transaction != nil {
-		for _, c := range p.transaction.commands {
-			add(c.spec)
+		for _, c := range p.transaction.Commands {
+			add(c.Spec)
 		}
 	} else if p.spec != nil {
 		add(p.spec)
@@ -136,7 +136,7 @@ func Prepare(args [][]byte) (p Prepared, refusal []byte) {
 	if text != "" {
 		return Prepared{}, resp.AppendError(nil, text)
 	}
-	return r.Prepare(0, new(Scratch))
+	return PrepareResolved(r, 0, new(Scratch))
 }
 
 // PrepareEncoded is like [Prepare] for an encoded command, but does not check the options.
@@ -149,12 +149,12 @@ func PrepareEncoded(command []byte) (p Prepared, ok bool) {
 	if text != "" {
 		return Prepared{}, false
 	}
-	p, refusal := r.PrepareQueued(cmd.DB)
+	p, refusal := PrepareResolved(r, cmd.DB, nil)
 	p.Command = cmd
 	return p, refusal == nil
 }
 
-// Scratch is memory for one [Resolved.Prepare] at a time.
+// Scratch is memory for one [PrepareResolved] at a time.
 type Scratch struct {
 	// Level is the group's feature level, if it is known. It decides the words of some refusals.
 	Level release.Level
@@ -162,40 +162,35 @@ type Scratch struct {
 	call command.Call
 }
 
-// Prepare is like the function [Prepare], for a resolved command of this package. db is
-// the selected database.
-func (r Resolved) Prepare(db uint8, s *Scratch) (p Prepared, refusal []byte) {
+// PrepareResolved is like [Prepare], for a resolved command of this package. db is the selected database.
+// A nil s accepts wrong options, which Redis reports only in the reply to EXEC for a command after MULTI.
+func PrepareResolved(r Resolved, db uint8, s *Scratch) (p Prepared, refusal []byte) {
 	refusal = s.Prepare(&p, &r, db)
 	return p, refusal
 }
 
-// PrepareQueued is like Prepare, for a command after MULTI. It accepts wrong options,
-// because Redis reports them only in the reply to EXEC.
-func (r Resolved) PrepareQueued(db uint8) (p Prepared, refusal []byte) { return r.Prepare(db, nil) }
-
-// Prepare is [Resolved.Prepare] into the zero p, which saves copies. A nil s does not check
-// the options, like [Resolved.PrepareQueued].
+// Prepare is [PrepareResolved] into the zero p, which saves copies. s may be nil.
 func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	args := r.Args
 	var a admission
-	if text := a.admitAs(r.Spec, args, nil); text != "" {
+	if text := a.AdmitAs(commands, r.Spec, args, nil); text != "" {
 		return resp.AppendError(nil, text)
 	}
 	switch {
-	case a.transaction != nil:
-	case a.spec.Name == databaseName:
+	case a.Transaction != nil:
+	case a.Spec.Name == databaseName:
 		*p, refusal = prepareIn(args)
 		return refusal
-	case !command.Runs(a.spec):
-		*p, refusal = prepareOnce(args, a.shard)
+	case !command.Runs(a.Spec):
+		*p, refusal = prepareOnce(args, a.Shard)
 		p.Command.DB = db
 		return refusal
 	case s != nil:
 		s.call.Args = args
-		s.call.Shard = a.shard
+		s.call.Shard = a.Shard
 		s.call.MaxValue = command.HardMaxValue
 		s.call.Level = s.Level
-		s.call.Run(a.spec)
+		s.call.Run(a.Spec)
 		refusal, p.Level = s.call.Out, s.call.Needed
 		s.call = command.Call{}
 	}
@@ -204,15 +199,15 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		return refusal
 	}
 	p.Spec = r.Named
-	p.spec = a.spec
-	p.transaction = a.transaction
+	p.spec = a.Spec
+	p.transaction = a.Transaction
 	p.Command.DB, p.Command.Args = db, args
-	p.Write, p.Grows, p.Level, p.Values = a.write, a.grows || a.mayGrow, max(p.Level, a.level()), a.values
-	p.mayNeedNoSpace = a.mayGrow && !a.grows || loadsProgram(a.spec)
-	p.Keyed = a.keyed
-	p.Shard = a.shard
-	p.Crossed = a.crossed
-	p.Key = a.key
+	p.Write, p.Grows, p.Level, p.Values = a.Write, a.Grows || a.MayGrow, max(p.Level, a.Level()), a.Values
+	p.mayNeedNoSpace = a.MayGrow && !a.Grows || loadsProgram(a.Spec)
+	p.Keyed = a.Keyed
+	p.Shard = a.Shard
+	p.Crossed = a.Crossed
+	p.Key = a.Key
 	return nil
 }
 
@@ -227,7 +222,7 @@ func prepareIn(args [][]byte) (Prepared, []byte) {
 	if refusal != "" {
 		return Prepared{}, resp.AppendError(nil, refusal)
 	}
-	return r.Prepare(db, new(Scratch))
+	return PrepareResolved(r, db, new(Scratch))
 }
 
 // prepareOnce unwraps DISKV.ONCE key session number command ..., whose key is
@@ -244,7 +239,7 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 		return refuse(command.ErrOnceSeq)
 	}
 	wrapped := args[4:]
-	if spec, ok := Lookup(wrapped[0]); ok && spec.Name == onceName {
+	if spec, ok := Lookup(wrapped[0]); ok && spec.Name == request.OnceName {
 		return refuse(command.ErrNested)
 	} else if ok && spec.Name == databaseName {
 		return refuse(command.ErrNestedDB)
@@ -272,7 +267,7 @@ func prepareOnce(args [][]byte, in shard.ID) (Prepared, []byte) {
 // [resp.AppendRESP2].
 func (p *Prepared) Reshape(reply []byte) []byte {
 	if p.transaction != nil {
-		return p.transaction.reshape(reply)
+		return p.transaction.Reshape(reply)
 	}
 	if p.spec != nil && command.Shape(p.spec, p.Command.Args) != 0 {
 		reply, _ = resp.Reshape(make([]byte, 0, len(reply)), reply, command.Shape(p.spec, p.Command.Args))
@@ -280,36 +275,20 @@ func (p *Prepared) Reshape(reply []byte) []byte {
 	return reply
 }
 
-func (t *transaction) reshape(reply []byte) []byte {
-	end := len(t.commands)
-	for end > 0 && command.Shape(t.commands[end-1].spec, t.commands[end-1].args) == 0 {
-		end--
-	}
-	if end == 0 || resp.Kind(reply[0]) != resp.KindArray {
-		return reply
-	}
-	head := bytes.IndexByte(reply, '\n') + 1
-	out, rest := append(make([]byte, 0, len(reply)), reply[:head]...), reply[head:]
-	for _, c := range t.commands[:end] {
-		out, rest = resp.Reshape(out, rest, command.Shape(c.spec, c.args))
-	}
-	return append(out, rest...)
-}
-
 // Converter returns the converter for the reply to the command, if that arrives in parts.
 func (p *Prepared) Converter() resp.Converter {
 	return converterFor(p.spec, p.transaction, p.Command.Args)
 }
 
-func converterFor(spec *Spec, t *transaction, args [][]byte) (c resp.Converter) {
+func converterFor(spec *Spec, t *request.Transaction, args [][]byte) (c resp.Converter) {
 	if t == nil {
 		if spec != nil {
 			c.Shape = command.Shape(spec, args)
 		}
 		return c
 	}
-	for _, inner := range t.commands {
-		c.Inner = append(c.Inner, command.Shape(inner.spec, inner.args))
+	for _, inner := range t.Commands {
+		c.Inner = append(c.Inner, command.Shape(inner.Spec, inner.Args))
 	}
 	return c
 }

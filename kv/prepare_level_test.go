@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 )
 
 func TestLevelOfACommand(t *testing.T) {
@@ -18,6 +19,6 @@ func TestLevelOfACommand(t *testing.T) {
 	p, refusal := Prepare([][]byte{[]byte("SET"), []byte("k"), []byte("v")})
 	require.Nil(t, refusal)
 	require.Equal(t, release.First, p.Level)
-	a := admission{spec: &Spec{}, transaction: &transaction{commands: []admitted{{spec: &later}, {spec: &Spec{}}}}}
-	require.Equal(t, later.Level(), a.level())
+	a := admission{Spec: &Spec{}, Transaction: &request.Transaction{Commands: []request.Part{{Spec: &later}, {Spec: &Spec{}}}}}
+	require.Equal(t, later.Level(), a.Level())
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
 )
@@ -183,7 +184,7 @@ func (s *Store) MayWrite(p *Prepared) bool {
 	if p.transaction == nil {
 		return mayWrite(s.programs, p.spec, p.Command.Args)
 	}
-	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return mayWrite(s.programs, c.spec, c.args) })
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return mayWrite(s.programs, c.Spec, c.Args) })
 }
 
 func mayWrite(programs *program.Set, spec *Spec, args [][]byte) bool {

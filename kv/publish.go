@@ -9,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -37,17 +38,6 @@ const (
 	ToCluster Scope = iota // PUBLISH: channels and patterns in all groups
 	ToGroup                // a notification: channels and patterns in this group, or in all of a cluster that forwards
 	ToShard                // SPUBLISH: shard channels in this group, or in all of a cluster that forwards
-)
-
-// Audience is a set of kinds of subscribers that a group may have.
-type Audience uint8
-
-// The kinds of subscribers.
-const (
-	ChannelAudience Audience = 1 << iota // of channels or patterns
-	ShardAudience                        // of shard channels
-
-	FullAudience = ChannelAudience | ShardAudience
 )
 
 // Listen sets the receiver of all further publications, which may keep them. It gets them
@@ -124,8 +114,8 @@ func (p *publisher) counterOf(c *command.Call, cmd *Command) *audience.Counter {
 // endCounting undoes the present command if its member must send it again with further counts.
 func (s *Store) endCounting(c *command.Call, cmd *Command, a *admission) {
 	if counter := s.publisher.counter; counter.Refuses() && !s.budget.Overdrawn() {
-		if c.Logged && cmd.Counts.Has(audience.LooksAhead) && a.spec.RunsScript() && s.has(release.LookingAhead) {
-			s.lookAhead(c, a.spec)
+		if c.Logged && cmd.Counts.Has(audience.LooksAhead) && a.Spec.RunsScript() && s.has(release.LookingAhead) {
+			s.lookAhead(c, a.Spec)
 		}
 		s.budget.Abandon(counter.Refusal())
 	}
@@ -153,7 +143,7 @@ func (s *Store) lookAhead(c *command.Call, spec *Spec) {
 // MayPublish reports whether the command, or a part of the transaction, can publish through the log.
 func (p *Prepared) MayPublish() bool {
 	if p.transaction != nil {
-		return p.Write && slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec.MayPublish() })
+		return p.Write && slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec.MayPublish() })
 	}
 	return p.Write && p.Spec.MayPublish()
 }

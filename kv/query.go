@@ -8,6 +8,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
@@ -90,30 +91,30 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	outer := s.values.Begin(spill.Query)
 	defer s.values.Resume(outer)
 	defer s.endCommand()
-	if err := s.decoded.decode(query, s.level); err != nil {
+	if err := s.decoded.Decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
 	s.scripting.queryTime = max(s.logTime, now)
 	a, refusal := s.admit(&s.decoded)
-	if !a.write && (a.crossed || s.decoded.DB != 0) {
+	if !a.Write && (a.Crossed || s.decoded.DB != 0) {
 		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, now/nanosPerMilli+s.wallOffset)
 	}
-	if a.keyed {
+	if a.Keyed {
 		s.stats.requests++
 	}
-	if refusal == "" && (!command.Runs(a.spec) && a.transaction == nil || a.write && !s.mayBeTried(&s.decoded, a)) {
+	if refusal == "" && (!command.Runs(a.Spec) && a.Transaction == nil || a.Write && !s.mayBeTried(&s.decoded, a)) {
 		refusal = command.ErrNotARead
 	}
 	switch {
 	case refusal != "":
 		return resp.AppendError(dst, refusal), nil, true
-	case a.keyed && !s.shards.Serves(a.shard):
-		return resp.AppendError(dst, s.shards.WrongShard(a.shard)), nil, true
+	case a.Keyed && !s.shards.Serves(a.Shard):
+		return resp.AppendError(dst, s.shards.WrongShard(a.Shard)), nil, true
 	case s.replicaOf.withholds(a):
 		return resp.AppendError(dst, errLoading), nil, true
 	case s.shards.Detached():
 		return resp.AppendError(dst, sharding.ErrDetached), nil, true
-	case a.write:
+	case a.Write:
 		reply, retry := s.try(dst, now, a)
 		return reply, nil, !retry
 	}
@@ -131,11 +132,11 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	if mayBegin && t.accesses > 0 {
 		s.decoded.NoTouch = true // the short path has counted the access
 	}
-	s.counting.deferring = tries && a.transaction != nil
+	s.counting.deferring = tries && a.Transaction != nil
 	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
 	c.NowIsBound = s.leased.timeIsBound
-	if command.HasOneKey(a.spec) && a.transaction == nil && len(s.caches.prefetch.results.list) > 0 {
-		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.shard], a.key)
+	if command.HasOneKey(a.Spec) && a.Transaction == nil && len(s.caches.prefetch.results.list) > 0 {
+		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.Shard], a.Key)
 	}
 	s.start(c, &s.decoded, a)
 	t.running = false
@@ -163,10 +164,10 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 
 // runsOnView reports whether a view is enough for a read.
 func (a *admission) runsOnView() bool {
-	if a.transaction == nil {
-		return viewCommands[a.spec]
+	if a.Transaction == nil {
+		return viewCommands[a.Spec]
 	}
-	return !slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return !viewCommands[c.spec] })
+	return !slices.ContainsFunc(a.Transaction.Commands, func(c request.Part) bool { return !viewCommands[c.Spec] })
 }
 
 // leaveAttempt moves the decoded read to a view, unless it must wait or is refused. c is the call
@@ -180,7 +181,7 @@ func (s *Store) leaveAttempt(dst []byte, c *command.Call, a *admission) *LongRea
 	case c.MustRetry:
 		return nil
 	}
-	s.observers.finalReads(a.transaction)
+	s.observers.finalReads(a.Transaction)
 	return s.beginRead(*c, *a)
 }
 
@@ -193,22 +194,22 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 		s.work += int64(s.budget.Spent())
 		s.budget = work.Budget{}
 	}()
-	if s.decoded.Purpose.checkIn(c.DB, c.User, a.key, c.Budget).Reason != acl.Allowed {
+	if s.decoded.Purpose.CheckIn(c.DB, c.User, a.Key, c.Budget).Reason != acl.Allowed {
 		return true
 	}
-	if a.transaction == nil {
+	if a.Transaction == nil {
 		s.examineKeys(c, a)
 		return false
 	}
-	if !s.unchanged(c, a.transaction.watched) {
+	if !s.unchanged(c, a.Transaction.Watched) {
 		return true
 	}
 	c.MustRetry = c.MustRetry || s.expiring(c)
 	if !s.observers.waiters.empty() {
 		for _, db := range append(s.Databases(), DatabaseSize{Number: int(s.decoded.DB)}) { // it may select any of them
-			for _, inner := range a.transaction.commands {
+			for _, inner := range a.Transaction.Commands {
 				if !c.MustRetry {
-					c.MustRetry = s.withholdsAny(uint8(db.Number), inner.spec.Keys(inner.args))
+					c.MustRetry = s.withholdsAny(uint8(db.Number), inner.Spec.Keys(inner.Args))
 				}
 			}
 		}
@@ -221,11 +222,11 @@ func (s *Store) examineKeys(c *command.Call, a *admission) {
 	if !s.expiring(c) && s.observers.waiters.empty() {
 		return
 	}
-	keys := a.spec.Keys(c.Args)
+	keys := a.Spec.Keys(c.Args)
 	c.MustRetry = s.withholdsAny(c.DB.Number, keys)
 	switch {
 	case !s.expiring(c):
-	case len(keys) == 0 || len(keys) > fewKeys || command.ReadsUnnamed(a.spec):
+	case len(keys) == 0 || len(keys) > fewKeys || command.ReadsUnnamed(a.Spec):
 		c.MustRetry = true // it may read any key
 	default:
 		for _, key := range keys {

@@ -19,18 +19,18 @@ type replyHold struct {
 
 // capacityFor returns the replies that the session can hold for an operation.
 func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) session.Capacity {
-	if cmd.Owner != OwnedByProxy || !a.write && !a.read.applies {
+	if cmd.Owner != OwnedByProxy || !a.Write && !a.read.applies {
 		return session.Capacity{}
 	}
 	share := s.heldShare(cmd)
-	if !a.write {
+	if !a.Write {
 		share /= keptForReads
 	}
 	return s.sessions.CapacityFor(op, share)
 }
 
 // heldShare returns the memory for held replies, as a command sees it.
-func (s *Store) heldShare(cmd *Command) int64 { return session.HeldShare(s.limit(), cmd.limit()) }
+func (s *Store) heldShare(cmd *Command) int64 { return session.HeldShare(s.limit(), cmd.ValueLimit()) }
 
 // changesKeys reports whether the present command has changed a key. A script that it has cached does not count.
 func (s *Store) changesKeys() bool {

@@ -139,8 +139,5 @@ func limitsDatabases(u *acl.User) bool {
 	return slices.ContainsFunc(strings.Fields(u.Line())[2:], func(rule string) bool { return acl.IsDatabaseRule(strings.Trim(rule, "()")) })
 }
 
-// MaxFirstArgs is the largest number of arguments at feature level 0.1.
-const MaxFirstArgs = command.MaxArgs
-
 // replySlack is the number of bytes by which the reply of a script may exceed the largest value at feature level 0.1.
 const replySlack = 64 << 10

@@ -3,7 +3,6 @@ package kv
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -57,15 +56,7 @@ func (r *replicaOf) following() bool { return r.link.Following() }
 func (r *replicaOf) readOnly() bool { return r.following() || r.move.Phase.Frozen() }
 
 // withholds reports whether a command must wait for a copy, because it would miss the discarded keys.
-func (r *replicaOf) withholds(a *admission) bool { return r.link.Copies.Awaited && a.seesKeys() }
-
-// seesKeys reports whether the reply of a command may depend on keys.
-func (a *admission) seesKeys() bool {
-	if a.transaction != nil {
-		return slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.seesKeys() })
-	}
-	return a.keyed || a.spec.Flags&(command.AllKeys|command.RunsScript) != 0
-}
+func (r *replicaOf) withholds(a *admission) bool { return r.link.Copies.Awaited && a.SeesKeys() }
 
 // stagedMemory returns the part of [Store.Memory] that the copy takes.
 func (r *replicaOf) stagedMemory() int64 {
@@ -288,15 +279,6 @@ func (s *Store) ForgetSource() {
 
 // refusesWrites reports whether a script must leave the keys alone.
 func refusesWrites(c *command.Call) bool { return storeOf(c).replicaOf.readOnly() && !c.FromSource }
-
-// changesData reports whether a replica of Redis would refuse the command. A script decides for
-// each of its commands.
-func (a *admission) changesData() bool {
-	if a.transaction != nil {
-		return slices.ContainsFunc(a.transaction.commands, func(c admitted) bool { return c.changesData() })
-	}
-	return a.spec.Flags&(Write|command.RunsScript|command.NoData) == Write
-}
 
 // editsSource checks a command that changes the source, and reports whether it goes on. Such a
 // command always runs alone, so it needs no entry in the journal.

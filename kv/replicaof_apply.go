@@ -12,6 +12,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/work"
 )
@@ -24,7 +25,7 @@ var errStepKind = errors.New("decode step: invalid step")
 func (s *Store) applyStep(encoded []byte) (refusal string) {
 	step, err := upstream.DecodeStep(encoded)
 	if err == nil && (step.Databases > MaxDatabases || step.Kind == upstream.Switch && step.Offset >= MaxDatabases) {
-		err = errDatabase
+		err = request.ErrDatabase
 	}
 	if err == nil && step.Kind == upstream.Discard && !s.has(release.CopyFromDisk) {
 		err = errStepKind
@@ -54,7 +55,7 @@ func (s *Store) applyUnits(into *Store, step *upstream.Step, db *uint8, offset *
 		}
 		u := &step.Units[i]
 		if len(u.Commands) > 0 {
-			cmd := Command{MaxValue: step.MaxValue, Databases: step.Databases, DB: *db, User: Member, NoTouch: true, fromSource: true}
+			cmd := Command{MaxValue: step.MaxValue, Databases: step.Databases, DB: *db, User: Member, NoTouch: true, FromSource: true}
 			if o := into.executeFromSource(&cmd, u.Commands, s.lacksRoom(into)); o != nil {
 				return o
 			}
@@ -85,15 +86,15 @@ func appendFirstKeys(keys [][]byte, units []upstream.Unit) [][]byte {
 func (s *Store) executeFromSource(cmd *Command, commands [][][]byte, full bool) (o *linkError) {
 	defer s.endCommand()
 	if s.has(release.ModuleStreams) {
-		cmd.fromValkey = valkeyjson.Unmark(commands)
+		cmd.FromValkey = valkeyjson.Unmark(commands)
 	}
 	if s.has(release.DeepPaths) {
-		cmd.deepPaths = deeppaths.Unmark(commands)
+		cmd.DeepPaths = deeppaths.Unmark(commands)
 	}
 	a := &s.admitted
 	*a = admission{}
 	if len(commands) == 1 {
-		o = a.admitFromSource(commands[0], s.level, full, s.pausing.pause)
+		o = admitFromSource(&a.Admission, commands[0], s.level, full, s.pausing.pause)
 	} else {
 		o = a.admitAllFromSource(commands, s.level, full, s.pausing.pause)
 	}
@@ -112,33 +113,33 @@ func (s *Store) executeFromSource(cmd *Command, commands [][][]byte, full bool) 
 
 // admitAllFromSource makes the zero a the admission of a transaction.
 func (a *admission) admitAllFromSource(commands [][][]byte, level release.Level, full bool, pause func() bool) *linkError {
-	a.spec, a.transaction = transactionSpec, &transaction{commands: make([]admitted, len(commands))}
-	pace := pacer{pause: pause}
+	a.Spec, a.Transaction = transactionSpec, &request.Transaction{Commands: make([]request.Part, len(commands))}
+	pace := request.Pacer{Pause: pause}
 	for i, args := range commands {
-		pace.step()
-		part := &a.transaction.commands[i]
-		part.args = args
-		if o := part.admitFromSource(args, level, full, pause); o != nil {
+		pace.Step()
+		part := &a.Transaction.Commands[i]
+		part.Args = args
+		if o := admitFromSource(&part.Admission, args, level, full, pause); o != nil {
 			return o
 		}
-		a.include(&part.admission)
+		a.Include(&part.Admission)
 	}
 	return nil
 }
 
 // admitFromSource admits one command into the zero a. A source has no say in users and settings.
-func (a *admission) admitFromSource(args [][]byte, level release.Level, full bool, pause func() bool) *linkError {
+func admitFromSource(a *request.Admission, args [][]byte, level release.Level, full bool, pause func() bool) *linkError {
 	r, refusal := commands.Resolve(args)
 	switch {
 	case r.Named == nil || refusal == "" && (!command.Runs(r.Spec) || r.Spec.Flags&(Admin|NoMulti) != 0 || level < r.Spec.Level()):
 		return &linkError{"diskv lacks the command " + upstream.Describe(args) + ": stop its use at the source, and delete its keys there", true}
 	case refusal == "":
-		refusal = a.admitAs(r.Spec, args, &pacer{pause: pause})
+		refusal = a.AdmitAs(commands, r.Spec, args, &request.Pacer{Pause: pause})
 	}
-	if refusal == "" && (a.grows || a.mayGrow) && full && level >= release.LenientFollowing {
+	if refusal == "" && (a.Grows || a.MayGrow) && full && level >= release.LenientFollowing {
 		return lackOfMemory(args)
 	}
-	if refusal == "" && a.grows && full {
+	if refusal == "" && a.Grows && full {
 		refusal = OutOfMemory
 	}
 	if refusal != "" {
@@ -229,7 +230,7 @@ func (s *Store) replaceKeys(spec *Spec, step *upstream.Step) (refusal string) {
 	defer s.endCommand()
 	c := s.newCall(s.discarded[:0], s.now(), s.now())
 	c.Logged = true
-	s.start(c, &Command{MaxValue: step.MaxValue, User: Member, fromSource: true}, &admission{spec: spec})
+	s.start(c, &Command{MaxValue: step.MaxValue, User: Member, FromSource: true}, &admission{Spec: spec})
 	if text := errorText(c.Out); text != "" {
 		return "the full copy cannot replace the data: " + text
 	}

@@ -40,7 +40,7 @@ func (s *Store) revoke(dst []byte, cmd *Command, op session.Operation, kept []by
 	case string(kept) == relay.Revoked:
 		return resp.AppendInt(dst, 0)
 	case kept == nil:
-		if s.mustRemember(cmd, s.admitted.spec, nil) {
+		if s.mustRemember(cmd, s.admitted.Spec, nil) {
 			s.recordRevoked(op)
 		}
 		return resp.AppendInt(dst, 0)
@@ -78,8 +78,8 @@ func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
 		return resp.AppendError(nil, "ERR the kept reply has no elements")
 	}
 	a, refusal := s.admit(push)
-	if a.keyed && !s.shards.Serves(a.shard) {
-		refusal = s.shards.WrongShard(a.shard)
+	if a.Keyed && !s.shards.Serves(a.Shard) {
+		refusal = s.shards.WrongShard(a.Shard)
 	}
 	answer, _ = s.execute(nil, push, a, refusal)
 	return answer
@@ -87,16 +87,16 @@ func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
 
 // effectOf describes an executed operation for its session.
 func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effect {
-	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser && cmd.Owner != OwnedByProxy || a.spec == nil {
+	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser && cmd.Owner != OwnedByProxy || a.Spec == nil {
 		return session.Effect{}
 	}
-	if !a.write {
+	if !a.Write {
 		return session.Effect{Kind: session.Read}
 	}
 	if cmd.Owner == OwnedByProxy && relay.IsPlainPop(cmd.Args[0]) {
-		return effectOfPlainPop(a.spec.Name, cmd, reply)
+		return effectOfPlainPop(a.Spec.Name, cmd, reply)
 	}
-	p := Prepared{spec: a.spec, Command: Command{Args: cmd.Args}}
+	p := Prepared{spec: a.Spec, Command: Command{Args: cmd.Args}}
 	if len(reply) == 0 || reply[0] != byte(resp.KindArray) || !p.Blocks() {
 		return session.Effect{}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/types"
 	"diskv/shard"
 )
@@ -17,7 +18,7 @@ import (
 //  2. It never waits and never pauses, because its state is gone after the next command. It takes a view instead.
 
 // maxRiderArgs keeps the checks of a rider far below the first pause of a [pacer].
-const maxRiderArgs = pacedSteps / 8
+const maxRiderArgs = request.PacedSteps / 8
 
 // ridingCommands has the reads of values that need no more than a view. A search may have to wait for its index.
 var ridingCommands = func() map[*Spec]bool {
@@ -36,7 +37,7 @@ func (p *Prepared) MayRide() (rides, narrow bool) {
 		return false, false
 	}
 	if t := p.transaction; t != nil {
-		rides = len(t.watched) == 0 && !slices.ContainsFunc(t.commands, func(c admitted) bool { return !ridingCommands[c.spec] })
+		rides = len(t.Watched) == 0 && !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !ridingCommands[c.Spec] })
 	} else {
 		rides = ridingCommands[p.spec]
 	}
@@ -44,12 +45,12 @@ func (p *Prepared) MayRide() (rides, narrow bool) {
 }
 
 // visitRead calls visit for the keys of a command, or of a transaction unless that is nil. It returns false if more may be read.
-func visitRead(s *Spec, t *transaction, args [][]byte, visit func(key []byte)) (named bool) {
+func visitRead(s *Spec, t *request.Transaction, args [][]byte, visit func(key []byte)) (named bool) {
 	if t == nil {
 		return visitKeys(s, args, visit)
 	}
-	for _, c := range t.commands {
-		if !visitKeys(c.spec, c.args, visit) {
+	for _, c := range t.Commands {
+		if !visitKeys(c.Spec, c.Args, visit) {
 			return false
 		}
 	}
@@ -92,14 +93,14 @@ func (s *Store) endRide(c *command.Call, a *admission) {
 	if s.publisher.pending != nil { // the events of missing keys
 		s.report()
 	}
-	s.observers.finalReads(a.transaction)
+	s.observers.finalReads(a.Transaction)
 	s.countLookups(c)
 }
 
 // shardsOf returns the shards that a read needs, perhaps with repetitions, or nil if it may need any.
 func shardsOf(a *admission, args [][]byte) (ids []shard.ID) {
-	named := visitRead(a.spec, a.transaction, args, func(key []byte) {
-		if a.crossed || len(ids) == 0 {
+	named := visitRead(a.Spec, a.Transaction, args, func(key []byte) {
+		if a.Crossed || len(ids) == 0 {
 			ids = append(ids, shard.Of(key))
 		}
 	})

@@ -36,7 +36,7 @@ func (b *Sandbox) Do(db int, args [][]byte) error {
 	s := b.store
 	s.LimitMemory(0)
 	s.Begin(s.Slot()+1, s.logTime)
-	cmd := Command{Databases: MaxDatabases, DB: uint8(db), User: Member, NoTouch: true, fromSource: true}
+	cmd := Command{Databases: MaxDatabases, DB: uint8(db), User: Member, NoTouch: true, FromSource: true}
 	if refusal := s.executeFromSource(&cmd, [][][]byte{args}, false); refusal != nil {
 		return errors.New(refusal.text)
 	}

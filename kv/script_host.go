@@ -214,22 +214,22 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if s.scripting.trace != nil {
 		h.traceCommand(args)
 	}
-	h.wrote = h.wrote || a.write
-	h.added = h.added || a.grows && a.spec.Flags&command.Moves == 0 && !h.renewing
-	if a.spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
-		h.reportRead(a.spec.Keys(args))
+	h.wrote = h.wrote || a.Write
+	h.added = h.added || a.Grows && a.Spec.Flags&command.Moves == 0 && !h.renewing
+	if a.Spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
+		h.reportRead(a.Spec.Keys(args))
 	}
 	h.inner.Args = args
 	h.inner.Out = dst
-	h.inner.Shard = a.shard
-	h.inner.Crossed = a.crossed
+	h.inner.Shard = a.Shard
+	h.inner.Crossed = a.Crossed
 	counting := &s.counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
-	h.inner.Trial = s.trial.endsBeforeChange(a.spec)
+	h.inner.Trial = s.trial.endsBeforeChange(a.Spec)
 	changes := s.space.Journal.Changes
-	counting.run(&h.inner, a.spec, counting.now())
-	changed := a.write && s.space.Journal.Changes > changes
+	counting.run(&h.inner, a.Spec, counting.now())
+	changed := a.Write && s.space.Journal.Changes > changes
 	h.changed = h.changed || changed
 	if h.changed && s.trial.running && s.trial.purpose != forRefusal {
 		h.needLog()
@@ -240,10 +240,10 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	h.screenOutcome(&a, h.inner.Out[len(dst):], changed)
 	h.recordError(h.inner.Out, len(dst))
 	h.outer.MustRetry = h.outer.MustRetry || h.inner.MustRetry
-	if h.inner.MustRetry && a.spec.Group == "search" {
+	if h.inner.MustRetry && a.Spec.Group == "search" {
 		h.needLog() // a query waits for the scan of an index, and the log does not
 	}
-	if shape := command.Shape(a.spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
+	if shape := command.Shape(a.Spec, args) & (resp.FlatPairs | resp.NestedPairs | resp.Condensed); shape != 0 && !resp3 && h.outer.Spend(2*prices.Reply(len(h.inner.Out))) {
 		h.inner.Out, _ = resp.Reshape(h.inner.Out[:len(dst)], slices.Clone(h.inner.Out[len(dst):]), shape)
 	}
 	return h.inner.Out
@@ -327,28 +327,28 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	}
 	refusal = a.refusal(h.shortagesOf(spec, args))
 	switch {
-	case a.write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
+	case a.Write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."
 	case refusal != "":
 	case !c.Has(release.ValkeyScripting) && command.HasBlockOption(spec, args):
 		refusal = fmt.Sprintf("ERR %s command is not allowed with BLOCK option from scripts", args[0])
 	case spec.Flags&command.AllKeys != 0 && s.ClusterScope() && !s.shards.Alone():
 		refusal = errAllKeysInScript(s.level)
-	case spec.Flags&command.AllKeys != 0 && a.write && s.shards.Moves() && c.Has(release.NoFlushDuringMoves):
+	case spec.Flags&command.AllKeys != 0 && a.Write && s.shards.Moves() && c.Has(release.NoFlushDuringMoves):
 		refusal = errFlushInScript
 	case spec.Flags&command.AllKeys != 0 && !s.Sharded():
 		recordForCluster(c, coversAllKeys, func() [][]byte { return args[:1] })
-	case !a.keyed:
+	case !a.Keyed:
 	case !s.Sharded():
 		h.checkDeclared(&a, args)
-	case a.crossed:
+	case a.Crossed:
 		refusal = command.ErrCrossSlot
-	case !s.shards.Serves(a.shard):
+	case !s.shards.Serves(a.Shard):
 		refusal = "ERR Script attempted to access a non local key in a cluster node"
-	case h.keyed && a.shard != h.shard && h.flags&(script.Undeclared|script.AllowCrossSlotKeys) == 0:
+	case h.keyed && a.Shard != h.shard && h.flags&(script.Undeclared|script.AllowCrossSlotKeys) == 0:
 		refusal = "ERR Script attempted to access keys that do not hash to the same slot"
 	default:
-		h.keyed, h.shard = true, a.shard
+		h.keyed, h.shard = true, a.Shard
 	}
 	return a, refusal
 }

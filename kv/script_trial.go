@@ -132,7 +132,7 @@ func (h *scriptHost) needLog() (goesOn bool) {
 // screen looks at the next command of a script, which admit has judged. It returns false if that ends a trial.
 // Logged runs make the same checks, so that the member knows whether the next trial will pay.
 func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn bool) {
-	if !h.screens || h.neededLog || a.spec == nil {
+	if !h.screens || h.neededLog || a.Spec == nil {
 		return true
 	}
 	t := &storeOf(h.outer).trial
@@ -143,12 +143,12 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	switch {
 	case refusal == errLowDisk || refusedEarly: // the log would have the same stamp, or the same limit
 		return true
-	case a.write && (refusal != "" || !h.mayRunDry(a.spec, args)): // the log has the present limits and stamps
+	case a.Write && (refusal != "" || !h.mayRunDry(a.Spec, args)): // the log has the present limits and stamps
 		return h.needLog()
-	case a.spec.Name == "time" && t.refusals.on:
+	case a.Spec.Name == "time" && t.refusals.on:
 		t.refusals.readTime = true
 		return true
-	case differsInLog(a.spec):
+	case differsInLog(a.Spec):
 		return h.needLog()
 	}
 	return true
@@ -156,8 +156,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 
 // screenToEnd is screen for a run whose reply nobody gets. It ends only before a write that it cannot roll back, or a count of subscribers.
 func (h *scriptHost) screenToEnd(a *admission, refusal string) (goesOn bool) {
-	lasts := a.write && !rollsBack(a.spec)
-	countsSubscribers := a.spec.Flags&command.ByLog != 0 && a.spec.Name != "time"
+	lasts := a.Write && !rollsBack(a.Spec)
+	countsSubscribers := a.Spec.Flags&command.ByLog != 0 && a.Spec.Name != "time"
 	if refusal == "" && (lasts || countsSubscribers) {
 		return h.needLog()
 	}
@@ -186,10 +186,10 @@ func (h *scriptHost) mayRunDry(spec *Spec, args [][]byte) bool {
 
 // screenOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
 func (h *scriptHost) screenOutcome(a *admission, reply []byte, changed bool) {
-	if !h.screens || !a.write || !h.outer.Logged || h.neededLog {
+	if !h.screens || !a.Write || !h.outer.Logged || h.neededLog {
 		return
 	}
-	if endsOwnTrial[a.spec] {
+	if endsOwnTrial[a.Spec] {
 		changed = !idlewrite.IsEmpty(reply) // a logged poll of a stream always refreshes its consumer
 	}
 	if changed {

@@ -68,7 +68,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	case refused != "":
 		s.pipeline.replies.full = s.pipeline.replies.full || a.read.applies // no write may overtake a failed read
 		return resp.AppendError(dst, refused)
-	case a.spec != nil && a.spec.Name == revokeName && refusal == "":
+	case a.Spec != nil && a.Spec.Name == revokeName && refusal == "":
 		return s.revoke(dst, cmd, op, kept)
 	case kept != nil:
 		s.work += work.Reply * int64(len(kept))
@@ -77,7 +77,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 
 	refusal = cmp.Or(refusal, s.sessions.RefuseEntry(&op, s.heldShare(cmd)))
 	start, capacity := len(dst), s.capacityFor(cmd, a, op)
-	if a.values > 0 || a.read.applies { // only then can its member stop the later writes of its pipeline
+	if a.Values > 0 || a.read.applies { // only then can its member stop the later writes of its pipeline
 		a.hold.capacity = capacity
 	}
 	dst, executed := s.execute(dst, cmd, a, refusal)
@@ -93,60 +93,37 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	// must then stay refused, or it would run after the later ones.
 	mayBeRepeated := cmd.Owner == OwnedByMembers || cmd.Owner == OwnedByProxy
 	final := executed || mayBeRepeated && refusal == ""
-	if !final || audience.IsRefusal(reply) || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.spec, reply) {
+	if !final || audience.IsRefusal(reply) || cmd.Waiting && StillWaits(reply) || !s.mustRemember(cmd, a.Spec, reply) {
 		return dst
 	}
 	held := capacity.Holds(len(reply))
-	if !held && len(reply) > MaxSessionReply && (!s.keepsLargeReply(cmd, a) || len(reply) > min(cmd.limit()+2*MaxKey, session.MaxPoppedReply)) {
+	if !held && len(reply) > MaxSessionReply && (!s.keepsLargeReply(cmd, a) || len(reply) > min(cmd.ValueLimit()+2*MaxKey, session.MaxPoppedReply)) {
 		reply = nil
 	}
-	if cmd.Owner == OwnedByProxy && !a.write && !held && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
+	if cmd.Owner == OwnedByProxy && !a.Write && !held && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
 		reply = nil
 	}
 	s.work += int64(len(reply))
 	effect := s.effectOf(cmd, a, reply)
 	effect.Held = held
-	s.space.Account(s.sessions.Record(op, a.shard, effect, reply, s.now()))
+	s.space.Account(s.sessions.Record(op, a.Shard, effect, reply, s.now()))
 	return dst
 }
 
 // admitOperation asks the session of a command about it.
 func (s *Store) admitOperation(cmd *Command) (op session.Operation, kept []byte, refusal string) {
 	if cmd.Owner == OwnedByProxy && relay.IsShared(cmd.Seq) && s.has(release.SharedSessions) {
-		return s.sessions.AdmitToRound(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+		return s.sessions.AdmitToRound(cmd.Session, cmd.Seq, cmd.SessionOwner(), s.now())
 	}
-	return s.sessions.Admit(cmd.Session, cmd.Seq, cmd.sessionOwner(), s.now())
+	return s.sessions.Admit(cmd.Session, cmd.Seq, cmd.SessionOwner(), s.now())
 }
 
 // keepsLargeReply reports whether a session keeps a reply above [MaxSessionReply]. The clients of a member know nothing of sessions,
 // so its own do. But a few dozen copies of one large value, as from GETEX, would take the memory of all keys in a small group.
 func (s *Store) keepsLargeReply(cmd *Command, a *admission) bool {
 	crowded := s.has(release.BoundedMemberReplies) && s.sessions.ExceedsShare(s.limit())
-	return a.mayPop() || cmd.Owner == OwnedByMembers && !crowded
+	return a.MayPop() || cmd.Owner == OwnedByMembers && !crowded
 }
-
-// mayPop reports whether the command may hand out data that nobody can read again.
-func (a *admission) mayPop() bool {
-	return a.transaction != nil || a.spec.Flags&(Blocking|command.RunsScript|command.Pops) != 0
-}
-
-// Owner tells to whom the session of a command belongs. The first operation with an owner
-// claims the session. The store then refuses the operations of every other owner. The
-// numbers belong to the log format.
-type Owner uint8
-
-// The owners.
-const (
-	// Unowned marks an operation that a leader accepted at feature level 0.1.
-	Unowned Owner = iota
-	// OwnedByUser marks a session of the command's user.
-	OwnedByUser
-	// OwnedByMembers marks a session in which a member forwards the writes of any user.
-	OwnedByMembers
-	// OwnedByProxy is OwnedByUser for an operation of diskvd proxy, whose reply stays until the proxy acknowledges it. It needs
-	// feature level 0.6.
-	OwnedByProxy
-)
 
 // memberOnce is DISKV.ONCE for a session of members. Release 0.1 ignores the case, so a
 // member may send it to a leader of any release.
@@ -154,19 +131,6 @@ const memberOnce = "Diskv.Once"
 
 // proxyOnce is DISKV.ONCE for a forwarded operation of a proxy.
 const proxyOnce = "Diskv.ONCE"
-
-// sessionOwner returns the name with which a session remembers the owner of the command.
-// It is empty for none.
-func (c *Command) sessionOwner() string {
-	switch c.Owner {
-	case OwnedByUser, OwnedByProxy:
-		return cmp.Or(c.User, acl.Default)
-	case OwnedByMembers:
-		return Member
-	default:
-		return ""
-	}
-}
 
 // mustRemember reports whether the session must remember an executed operation. The
 // operations of a user who can change no key are safe to repeat. Remembering them would let
@@ -206,7 +170,7 @@ var writeCommands = func() (all []writeCommand) {
 			all = append(all, writeCommand{c, s.FirstKey > 0, s.Level()})
 		}
 	}
-	for _, s := range commands.specs {
+	for _, s := range commands.All() {
 		add(acl.Command{Name: s.Name}, s)
 		for _, sub := range s.Subcommands {
 			add(acl.Command{Name: s.Name, Sub: sub.Name}, sub)

@@ -10,6 +10,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -135,7 +136,7 @@ const errFlushInScript = "ERR shards of this group are moving, and their keys wo
 // OnAllKeys reports whether the command, or a part of the transaction, covers all keys of a group.
 func (p *Prepared) OnAllKeys() bool {
 	if p.transaction != nil {
-		return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return c.spec.Flags&command.AllKeys != 0 })
+		return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec.Flags&command.AllKeys != 0 })
 	}
 	return p.spec != nil && p.spec.Flags&command.AllKeys != 0
 }

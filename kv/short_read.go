@@ -6,6 +6,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -39,7 +40,7 @@ func (ts *readTemplates) forget() { ts.added = 0 }
 
 // isPlainRead reports whether a read that could run on a view may become a template. c has run it.
 func isPlainRead(c *command.Call, cmd *Command, a *admission) bool {
-	if c.Spec != a.spec || a.spec.Flags&Fast == 0 || !command.HasOneKey(a.spec) || len(cmd.Args) > maxPlainArgs {
+	if c.Spec != a.Spec || a.Spec.Flags&Fast == 0 || !command.HasOneKey(a.Spec) || len(cmd.Args) > maxPlainArgs {
 		return false
 	}
 	return cmd.Purpose == 0 && len(cmd.Counts) == 0 && !c.NotifiesMisses()
@@ -52,7 +53,7 @@ func (ts *readTemplates) add(query []byte, c *command.Call) {
 	}
 	end := len(query)
 	for _, arg := range c.Args[1:] {
-		end -= minEncodedArg + len(arg)
+		end -= request.MinEncodedArg + len(arg)
 	}
 	t := &ts.list[ts.added%len(ts.list)]
 	ts.added++
@@ -79,9 +80,9 @@ func (t *readTemplate) split(args [][]byte, query []byte) (ok bool) {
 	args[0] = t.name
 	rest := query[len(t.head):]
 	for i := 1; i < len(args); i++ {
-		args[i], rest, ok = cutField(rest)
+		args[i], rest, ok = request.CutField(rest)
 	}
-	return ok && len(rest) == 0 && len(query) <= maxCommandArg
+	return ok && len(rest) == 0 && len(query) <= request.MaxArg
 }
 
 // answer runs a query on the short path. Without done, the query has at most counted as an access to its key.
@@ -100,18 +101,18 @@ func (t *readTemplate) answer(s *Store, dst []byte, now int64, query []byte) (re
 
 // runPlainRead runs the copy of a template, and reports whether its reply is final.
 func runPlainRead(s *Store, c *command.Call, now int64) (done bool) {
-	a := admission{spec: c.Spec}
-	refusal := a.take(c.Args[1])
-	if refusal != "" || !s.shards.Serves(a.shard) {
+	a := admission{Spec: c.Spec}
+	refusal := a.Take(c.Args[1])
+	if refusal != "" || !s.shards.Serves(a.Shard) {
 		return false
 	}
-	c.Shard = a.shard
+	c.Shard = a.Shard
 	c.Now, c.NowIsBound = max(c.Log, now/nanosPerMilli), s.leased.timeIsBound
-	c.Found, c.Searched = s.caches.prefetch.results.get(c.DB.Shards[a.shard], a.key)
+	c.Found, c.Searched = s.caches.prefetch.results.get(c.DB.Shards[a.Shard], a.Key)
 	*c.Lookups = command.Lookups{}
 	s.attempt.limit(c.Budget)
-	if c.Deny(a.spec, c.Args).Reason == acl.Allowed {
-		c.Run(a.spec)
+	if c.Deny(a.Spec, c.Args).Reason == acl.Allowed {
+		c.Run(a.Spec)
 		done = !c.MustRetry && !c.Budget.Overdrawn()
 	}
 	if done {

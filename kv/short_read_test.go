@@ -57,7 +57,7 @@ func TestShortPathAgreesWithTheFullOne(t *testing.T) {
 	}
 	reads := []string{"GET ?", "HGET ? 0", "PTTL ?", "HPTTL ? FIELDS 1 0", "MGET ? a"}
 	usual := len(reads)
-	for _, spec := range commands.specs {
+	for _, spec := range commands.All() {
 		if spec.Flags&(Fast|ReadOnly) == Fast|ReadOnly && spec.FirstKey == 1 {
 			reads = append(reads, spec.Name+" ?"+strings.Repeat(" 0", max(spec.Arity, -spec.Arity)-2))
 		}

@@ -277,9 +277,9 @@ func (t *tracer) command(cmd *Command, a *admission) {
 // attribute takes a copy of the command, so that the original can stay on the stack of a member.
 func (t *tracer) attribute(copied Command, a *admission) {
 	switch cmd := &copied; {
-	case cmd.fromSource:
+	case cmd.FromSource:
 		t.emit(t.journaled(Effect{Cause: BySource, Command: cmd}))
-	case a.spec.Name == evictCommand:
+	case a.Spec.Name == evictCommand:
 		t.removals(ByEviction, 0)
 	default:
 		e := Effect{Cause: ByClient, Command: cmd}

@@ -12,6 +12,7 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
 	"diskv/shard"
 )
@@ -204,10 +205,10 @@ func (d *declared) running() {
 	if s.call.Args == nil || s.call.Spec == nil {
 		return
 	}
-	if t := s.admitted.transaction; t != nil {
+	if t := s.admitted.Transaction; t != nil {
 		d.transaction(s.call.DB, t)
-	} else if len(s.decoded.Args) > 0 && s.admitted.spec != nil {
-		d.command(s.call.DB, s.admitted.spec, s.decoded.Args)
+	} else if len(s.decoded.Args) > 0 && s.admitted.Spec != nil {
+		d.command(s.call.DB, s.admitted.Spec, s.decoded.Args)
 	}
 }
 
@@ -221,8 +222,8 @@ func (d *declared) encoded(cmd *Command, body []byte) {
 		d.step(body)
 		return
 	}
-	defer cmd.release()
-	if cmd.decode(body, release.Current) == nil {
+	defer cmd.Release()
+	if cmd.Decode(body, release.Current) == nil {
 		d.arguments(&d.store.space.DBs[cmd.DB], cmd.Args)
 	}
 }
@@ -254,14 +255,14 @@ func (d *declared) arguments(db *keyspace.Database, args [][]byte) {
 		return
 	}
 	var a admission
-	if a.admitAs(r.Spec, args, nil) == "" {
-		d.transaction(db, a.transaction)
+	if a.AdmitAs(commands, r.Spec, args, nil) == "" {
+		d.transaction(db, a.Transaction)
 	}
 }
 
-func (d *declared) transaction(db *keyspace.Database, t *transaction) {
-	for i := range t.commands[:min(len(t.commands), maxDeclared)] {
-		d.command(db, t.commands[i].spec, t.commands[i].args)
+func (d *declared) transaction(db *keyspace.Database, t *request.Transaction) {
+	for i := range t.Commands[:min(len(t.Commands), maxDeclared)] {
+		d.command(db, t.Commands[i].Spec, t.Commands[i].Args)
 	}
 }
 

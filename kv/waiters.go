@@ -492,7 +492,7 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 // encodeAttempt returns the command for the attempt that starts now. After a guess, it tells the state whether others wait.
 func (ws *Waiters) encodeAttempt(w *Waiter) []byte {
 	cmd := w.Command
-	cmd.othersWait = w.guessed && ws.store.has(release.WaitersFirst) && slices.ContainsFunc(w.queues, (*waitQueue).hasIdle)
+	cmd.OthersWait = w.guessed && ws.store.has(release.WaitersFirst) && slices.ContainsFunc(w.queues, (*waitQueue).hasIdle)
 	w.guessed = false
 	return cmd.Append(make([]byte, 0, cmd.Size()))
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 )
 
 // The leader proposes the attempts for a write before anybody has run that write, so it forecasts the new elements from the
@@ -61,7 +62,7 @@ func (p *Prepared) MayPush() bool {
 	if p.transaction == nil {
 		return p.Write && p.spec != nil && mayPush(p.spec, p.Command.Args)
 	}
-	return slices.ContainsFunc(p.transaction.commands, func(c admitted) bool { return mayPush(c.spec, c.args) })
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return mayPush(c.Spec, c.Args) })
 }
 
 func mayPush(s *Spec, args [][]byte) bool {
@@ -78,11 +79,11 @@ func (p *Prepared) appendPushes(dst []push) []push {
 	if p.transaction == nil {
 		return appendPushesOf(dst, db, p.spec, p.Command.Args)
 	}
-	for _, c := range p.transaction.commands {
-		if c.spec.Name == "select" {
-			db = databaseOr(c.args[1], db)
+	for _, c := range p.transaction.Commands {
+		if c.Spec.Name == "select" {
+			db = databaseOr(c.Args[1], db)
 		}
-		dst = appendPushesOf(dst, db, c.spec, c.args)
+		dst = appendPushesOf(dst, db, c.Spec, c.Args)
 	}
 	return dst
 }

@@ -64,6 +64,7 @@ var arrows = map[string][]string{
 	"kv/internal/program":   {"kv/internal/command", "kv/internal/image", "kv/internal/work", "shard", "internal/redis"},
 	"kv/internal/sharding":  {"kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/session", "kv/internal/work", "shard"},
 	"kv/internal/image":     {"kv/internal/command", "kv/internal/keyspace", "kv/internal/setup", "shard", "kv/internal/paged", "internal/state"},
+	"kv/internal/request":   {"kv/internal/command", "kv/internal/keyspace", "kv/internal/session", "shard", "internal/state"},
 	"kv/internal/probe":     {"kv/internal/command", "kv/internal/work"},
 	"kv/internal/deletions": {"internal/state"},
 	"kv/internal/setup":     {"shard"},

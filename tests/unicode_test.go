@@ -60,8 +60,8 @@ var caseUsers = map[string]int{
 	"kv/publish.go":                           1,
 	"kv/replica_modules.go":                   1,
 	"kv/settings.go":                          2,
-	"kv/table.go":                             1,
-	"kv/transaction.go":                       1,
+	"kv/internal/request/table.go":            1,
+	"kv/internal/request/transaction.go":      1,
 	"shard/master/prepare.go":                 5,
 }
 

@@ -5,7 +5,7 @@ const sidecar = "cmd/diskvd/internal/sidecar"
 // ofProxy breaks the rules of docs/dev/protocol.md, "Relays".
 var ofProxy = []mutation{
 	{"a revocation leaves the number free", "kv/revoke.go",
-		"if s.mustRemember(cmd, s.admitted.spec, nil) {", "if s.mustRemember(cmd, s.admitted.spec, nil) && !MUTANT {",
+		"if s.mustRemember(cmd, s.admitted.Spec, nil) {", "if s.mustRemember(cmd, s.admitted.Spec, nil) && !MUTANT {",
 		"tests/sim", "TestProxy"},
 	{"a round forgets its earlier replies", "kv/internal/session/round.go",
 		"op.list = last.Reply\n\t\top.held = last.held", "if !MUTANT { op.list, op.held = last.Reply, last.held }",
@@ -23,7 +23,7 @@ var ofProxy = []mutation{
 		"s.recordRevoked(op) // so the elements return once", "if !MUTANT { s.recordRevoked(op) }",
 		"kv", "TestARefundReturnsTheElementsOnce"},
 	{"the reply to a read pushes out a job", "kv/revoke.go",
-		"if !a.write {", "if !a.write && !MUTANT {",
+		"if !a.Write {", "if !a.Write && !MUTANT {",
 		"kv", "TestTheRepliesOfReadsNeverPushOutAJob"},
 	{"a held reply gives way to others", "kv/session.go",
 		"effect.Held = held", "effect.Held = held && !MUTANT",

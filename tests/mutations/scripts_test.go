@@ -7,7 +7,7 @@ const refusalRuns = "TestScripts -sim.scriptseeds=60"
 // ofScripts breaks the rules by which a script skips the log, or a low disk keeps it out.
 var ofScripts = []mutation{
 	{"pcall swallows the write of a trial", "kv/script_host.go",
-		"if !h.screen(&a, args, refusal) {", "if MUTANT && s.trial.running && a.write { return resp.AppendError(dst, errNeedsLog) }\n\tif !h.screen(&a, args, refusal) {",
+		"if !h.screen(&a, args, refusal) {", "if MUTANT && s.trial.running && a.Write { return resp.AppendError(dst, errNeedsLog) }\n\tif !h.screen(&a, args, refusal) {",
 		"tests/sim", scriptRuns},
 	{"a poll in a session has a trial", "server/internal/pipeline/idle_writes.go",
 		"req.Command.Session.IsValid() && !fresh {", "req.Command.Session.IsValid() && !fresh && !MUTANT {",
@@ -70,10 +70,10 @@ var ofScripts = []mutation{
 		"if audience.IsRefusal(dst[start:]) {", "if audience.IsRefusal(dst[start:]) && !MUTANT {",
 		"server", "TestPipelinedScriptsCountTheirSubscribers"},
 	{"a script does not look ahead for its channels", "kv/publish.go",
-		"s.lookAhead(c, a.spec)", "if !MUTANT { s.lookAhead(c, a.spec) }",
+		"s.lookAhead(c, a.Spec)", "if !MUTANT { s.lookAhead(c, a.Spec) }",
 		"server", "TestWorkersCountTheChannelsThatTheyPop"},
 	{"the trial of a script refreshes a consumer", "kv/script_host.go",
-		"h.inner.Trial = s.trial.endsBeforeChange(a.spec)", "h.inner.Trial = s.trial.endsBeforeChange(a.spec) && !MUTANT",
+		"h.inner.Trial = s.trial.endsBeforeChange(a.Spec)", "h.inner.Trial = s.trial.endsBeforeChange(a.Spec) && !MUTANT",
 		"kv", "TestAScriptPollsAStreamWithoutTheLog"},
 	{"a trial at a follower ignores the leader's min-replicas-to-write", "server/internal/pipeline/min_replicas.go",
 		"|| m.Shortage.reported())", "|| m.Shortage.reported() && !MUTANT)",

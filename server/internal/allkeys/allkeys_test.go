@@ -172,7 +172,7 @@ func TestEachCommandOnAllKeysHasACombiner(t *testing.T) {
 		if r.Spec == nil {
 			continue
 		}
-		if p, _ := r.PrepareQueued(0); spec.Group == "search" {
+		if p, _ := kv.PrepareResolved(r, 0, nil); spec.Group == "search" {
 			require.True(t, p.OnAllKeys())
 			require.ErrorContains(t, Cluster{}.Run(spec, r.Args).Err(), "not supported in a sharded cluster")
 		} else if p.OnAllKeys() {

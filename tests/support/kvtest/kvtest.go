@@ -64,7 +64,7 @@ func (m *Machine) DoArgs(a [][]byte) string {
 	if text != "" {
 		return string(resp.AppendError(nil, text))
 	}
-	p, refusal := r.Prepare(0, &kv.Scratch{Level: m.Store.Level()})
+	p, refusal := kv.PrepareResolved(r, 0, &kv.Scratch{Level: m.Store.Level()})
 	if refusal != nil {
 		return string(refusal)
 	}

@@ -115,7 +115,7 @@ func BenchmarkCappedXADD(b *testing.B) {
 				s := kv.New()
 				s.RaiseLevel(level)
 				r, _ := kv.Commands().Resolve(kvtest.Args(b, "XADD s MAXLEN ~ 1000 * "+entry[1]))
-				p, _ := r.Prepare(0, &kv.Scratch{Level: level})
+				p, _ := kv.PrepareResolved(r, 0, &kv.Scratch{Level: level})
 				p.Command.MaxValue = 8 << 20
 				encoded := p.Command.Append(nil)
 				var slot uint64

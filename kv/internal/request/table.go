@@ -1,4 +1,4 @@
-package kv
+package request
 
 import (
 	"fmt"
@@ -6,30 +6,31 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
 )
 
 // Table finds commands by name. It never changes.
 type Table struct {
-	specs  []*Spec
-	byName map[string]*Spec
+	specs  []*command.Spec
+	byName map[string]*command.Spec
 	// slots is a hash table with linear probing. It spares a look-up the conversion to lower case.
 	// Its length is a power of two, and most slots are nil.
-	slots []*Spec
+	slots []*command.Spec
 }
 
 // NewTable returns a table of specs. If two have the same name, the later one
 // counts.
-func NewTable(specs ...*Spec) *Table {
-	t := &Table{byName: make(map[string]*Spec, len(specs))}
+func NewTable(specs ...*command.Spec) *Table {
+	t := &Table{byName: make(map[string]*command.Spec, len(specs))}
 	for _, s := range specs {
 		t.byName[s.Name] = s
 	}
 	for _, s := range t.byName {
 		t.specs = append(t.specs, s)
 	}
-	slices.SortFunc(t.specs, func(a, b *Spec) int { return strings.Compare(a.Name, b.Name) })
-	t.slots = make([]*Spec, 4<<bits.Len(uint(len(t.specs))))
+	slices.SortFunc(t.specs, func(a, b *command.Spec) int { return strings.Compare(a.Name, b.Name) })
+	t.slots = make([]*command.Spec, 4<<bits.Len(uint(len(t.specs))))
 	for _, s := range t.specs {
 		i := t.firstSlot([]byte(s.Name))
 		for t.slots[i] != nil {
@@ -68,14 +69,14 @@ func spells(name []byte, lower string) bool {
 // With returns a table with further commands. A server adds its own commands in
 // this way: kv.Commands().With(...). If both sides have the same container, the
 // result has all subcommands, t's first.
-func (t *Table) With(specs ...*Spec) *Table {
+func (t *Table) With(specs ...*command.Spec) *Table {
 	all := slices.Clone(t.specs)
 	for _, s := range specs {
 		if own, ok := t.byName[s.Name]; ok && len(own.Subcommands) > 0 {
 			merged := *s
 			merged.Subcommands = slices.Clone(own.Subcommands)
 			for _, sub := range s.Subcommands {
-				if !slices.ContainsFunc(own.Subcommands, func(o *Spec) bool { return o.Name == sub.Name }) {
+				if !slices.ContainsFunc(own.Subcommands, func(o *command.Spec) bool { return o.Name == sub.Name }) {
 					merged.Subcommands = append(merged.Subcommands, sub)
 				}
 			}
@@ -87,7 +88,7 @@ func (t *Table) With(specs ...*Spec) *Table {
 }
 
 // Lookup returns the command with the given name, in upper or lower case.
-func (t *Table) Lookup(name []byte) (*Spec, bool) {
+func (t *Table) Lookup(name []byte) (*command.Spec, bool) {
 	if len(name) > command.MaxName || len(t.slots) == 0 {
 		return nil, false
 	}
@@ -100,7 +101,7 @@ func (t *Table) Lookup(name []byte) (*Spec, bool) {
 }
 
 // Find returns the command or subcommand that the arguments name.
-func (t *Table) Find(args [][]byte) (*Spec, bool) {
+func (t *Table) Find(args [][]byte) (*command.Spec, bool) {
 	if len(args) == 0 {
 		return nil, false
 	}
@@ -112,13 +113,13 @@ func (t *Table) Find(args [][]byte) (*Spec, bool) {
 }
 
 // All returns the commands, by name. The caller must not change the slice.
-func (t *Table) All() []*Spec { return t.specs }
+func (t *Table) All() []*command.Spec { return t.specs }
 
 // Resolved is a command with its entries in a [Table].
 type Resolved struct {
 	Args  [][]byte
-	Named *Spec // entry of the first word; nil for an unknown command
-	Spec  *Spec // the same, or the entry of its subcommand; nil after a refusal
+	Named *command.Spec // entry of the first word; nil for an unknown command
+	Spec  *command.Spec // the same, or the entry of its subcommand; nil after a refusal
 }
 
 // Resolve finds a command and checks the number of its arguments. The refusal is empty,
@@ -161,13 +162,13 @@ func unknownCommand(args [][]byte) string {
 	return b.String()
 }
 
-// Commands returns the table of this package's commands.
-func Commands() *Table { return commands }
-
-// Lookup returns the command of this package with the given name, in upper or
-// lower case.
-func Lookup(name []byte) (*Spec, bool) { return commands.Lookup(name) }
-
-// Find returns the command or subcommand of this package that the arguments
-// name.
-func Find(args [][]byte) (*Spec, bool) { return commands.Find(args) }
+// Catalog lists the commands for the rules of users.
+func (t *Table) Catalog() (known acl.Catalog) {
+	for _, s := range t.specs {
+		known = append(known, acl.Command{Name: s.Name, Categories: s.Categories()})
+		for _, sub := range s.Subcommands {
+			known = append(known, acl.Command{Name: s.Name, Sub: sub.Name, Categories: sub.Categories()})
+		}
+	}
+	return known
+}

@@ -1,4 +1,4 @@
-package kv
+package request
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"diskv/internal/state/clienttag"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/session"
 )
 
@@ -40,7 +41,7 @@ import (
 type Command struct {
 	// Session and Seq identify an operation that is executed only once. The
 	// zero Session means none.
-	Session SessionID
+	Session session.ID
 	Seq     uint64 // number of the operation in its session, starting at 1
 	// MaxValue is the largest size in bytes that the command may give a value.
 	// The leader stamps its own limit, so that every replica decides alike. 0
@@ -49,12 +50,12 @@ type Command struct {
 	// DB is the database in which the command starts.
 	DB uint8
 	// Databases is the number of databases that the command may name. The leader stamps
-	// it like MaxValue. 0 means [DefaultDatabases].
+	// it like MaxValue. 0 means [keyspace.DefaultDatabases].
 	Databases uint8
 	// FewReplicas refuses changes of data. The leader stamps it while min-replicas-to-write
 	// is not met.
 	FewReplicas bool
-	// LowDisk refuses what needs more space. The client's member or the leader stamps it, if [Prepared.MayNeedNoSpace].
+	// LowDisk refuses what needs more space. The client's member or the leader stamps it, if it may need no space.
 	// It needs feature level 0.5.
 	LowDisk bool
 	// NoTouch keeps the access times of the keys that the command reads.
@@ -65,21 +66,21 @@ type Command struct {
 	Counts   audience.Stamp
 	// User names the user whose rules apply. It is empty for the default user, or [Member].
 	User string
-	// UserBorn is [BirthOf] the user at the login, so that a new user of the same name passes
+	// UserBorn is the birth of the user at the login, so that a new user of the same name passes
 	// no rights to the old one. 0 accepts any.
 	UserBorn uint64
 	// Owner claims the session. Purpose names the client's command for which a member has
 	// made this one. Like UserBorn, they need feature level 0.2.
 	Owner   Owner
 	Purpose Purpose
-	// Waiting marks an attempt of a [Waiter]. It skips sources of a wrong type, and its
+	// Waiting marks an attempt of a blocking command. It skips sources of a wrong type, and its
 	// session does not remember a null.
 	Waiting bool
-	// Follows marks a later write of a pipeline. It gets [CodeWrongShard] if an earlier one has got it. It needs
+	// Follows marks a later write of a pipeline. It gets WRONGSHARD if an earlier one has got it. It needs
 	// feature level 0.4.
 	Follows bool
 	// OpensCount marks the write of a pipeline from which on the store counts the replies, and Counted marks all later ones.
-	// These get [SentBack] if the replies exceed the bound. A command has at most one of the two. They need feature level 0.6.
+	// These are sent back if the replies exceed the bound. A command has at most one of the two. They need feature level 0.6.
 	OpensCount, Counted bool
 	// ReplyBound is that bound in bytes, in a command with OpensCount. The client's member stamps what it has memory for.
 	ReplyBound uint32
@@ -88,12 +89,12 @@ type Command struct {
 	Client clienttag.Tag
 	Args   [][]byte // name and arguments
 
-	// othersWait marks an attempt whose keys have further waiters without one; see [owedKeys]. It needs feature level 0.7.
-	othersWait bool
+	// OthersWait marks an attempt whose keys have further waiters without one. It needs feature level 0.7.
+	OthersWait bool
 
-	fromSource bool              // see [command.Call.FromSource]; a step implies it, so it has no encoding
-	fromValkey bool              // the same for [command.Call.FromValkey]
-	deepPaths  deeppaths.Setting // and for [command.Call.DeepPaths]
+	FromSource bool              // see [command.Call.FromSource]; a step implies it, so it has no encoding
+	FromValkey bool              // the same for [command.Call.FromValkey]
+	DeepPaths  deeppaths.Setting // and for [command.Call.DeepPaths]
 }
 
 // The flags of an encoded command, in the order of their bits in the log.
@@ -118,8 +119,8 @@ const (
 	opensCountMark = 7                            // the same
 	countedMark    = 8                            // the same
 	othersWaitMark = 9                            // the same
-	maxCommandArg  = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
-	minEncodedArg  = 4
+	MaxArg         = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
+	MinEncodedArg  = 4
 
 	commandHead          = 1 + 1 + 4 // version, flags, MaxValue
 	commandDatabaseBytes = 1 + 1
@@ -131,10 +132,12 @@ const (
 // maxRetainedArgs bounds the memory for arguments that the next command reuses. It covers a batch of an import.
 const maxRetainedArgs = 8192
 
+// ErrDatabase is the error for an encoded number or count of databases that no group has.
+var ErrDatabase = errors.New("invalid database")
+
 var (
 	errVersion  = errors.New("unknown version")
 	errFlags    = errors.New("unknown flags")
-	errDatabase = errors.New("invalid database")
 	errNoArgs   = errors.New("no arguments")
 	errManyArgs = errors.New("too many arguments")
 	errRights   = errors.New("invalid owner or purpose")
@@ -144,7 +147,7 @@ var (
 
 // Size returns the length of the encoding in bytes.
 func (c *Command) Size() int {
-	size := len(c.Client) + commandHead + 4 + minEncodedArg*len(c.Args)
+	size := len(c.Client) + commandHead + 4 + MinEncodedArg*len(c.Args)
 	if c.Follows {
 		size++
 	}
@@ -153,7 +156,7 @@ func (c *Command) Size() int {
 	}
 	if c.OpensCount {
 		size += opensCountBytes
-	} else if c.Counted || c.othersWait {
+	} else if c.Counted || c.OthersWait {
 		size++
 	}
 	if c.hasDatabase() {
@@ -163,10 +166,10 @@ func (c *Command) Size() int {
 		size += commandSessionBytes
 	}
 	if c.User != "" {
-		size += minEncodedArg + len(c.User)
+		size += MinEncodedArg + len(c.User)
 	}
 	if len(c.Counts) > 0 {
-		size += commandRightsBytes + minEncodedArg + len(c.Counts)
+		size += commandRightsBytes + MinEncodedArg + len(c.Counts)
 	} else if c.hasRights() {
 		size += commandRightsBytes
 	}
@@ -216,13 +219,13 @@ func (c *Command) Append(dst []byte) []byte {
 		dst = binary.LittleEndian.AppendUint32(append(dst, opensCountMark), c.ReplyBound)
 	} else if c.Counted {
 		dst = append(dst, countedMark)
-	} else if c.othersWait {
+	} else if c.OthersWait {
 		dst = append(dst, othersWaitMark)
 	}
 	dst = append(dst, version, flags)
 	dst = binary.LittleEndian.AppendUint32(dst, c.MaxValue)
 	if flags&commandDatabase != 0 {
-		dst = append(dst, c.DB, byte(c.databases()))
+		dst = append(dst, c.DB, byte(c.DatabaseCount()))
 	}
 	if flags&commandSession != 0 {
 		dst = session.AppendID(dst, c.Session)
@@ -251,7 +254,7 @@ func (c *Command) Append(dst []byte) []byte {
 // DecodeCommand is the inverse of [Command.Append]. The arguments and the client alias b.
 func DecodeCommand(b []byte) (Command, error) {
 	var c Command
-	if err := c.decode(b, release.Current); err != nil {
+	if err := c.Decode(b, release.Current); err != nil {
 		return Command{}, fmt.Errorf("decode command: %w", err)
 	}
 	return c, nil
@@ -266,8 +269,8 @@ func cutCountMark(b []byte) (rest []byte, bound uint32, opens, counted bool) {
 	return rest, 0, false, counted
 }
 
-// decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
-func (c *Command) decode(b []byte, level release.Level) error {
+// Decode sets c from its encoding at a feature level. It reuses the memory of c.Args.
+func (c *Command) Decode(b []byte, level release.Level) error {
 	args := c.Args[:0]
 	*c = Command{}
 	if level >= release.LoggedClients {
@@ -283,7 +286,7 @@ func (c *Command) decode(b []byte, level release.Level) error {
 		b, c.ReplyBound, c.OpensCount, c.Counted = cutCountMark(b)
 	}
 	if level >= release.WaitersFirst && !c.OpensCount && !c.Counted {
-		b, c.othersWait = cutMark(b, othersWaitMark)
+		b, c.OthersWait = cutMark(b, othersWaitMark)
 	}
 	if c.decodePlain(b, args) {
 		return nil
@@ -304,8 +307,8 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	c.FewReplicas = flags&commandFewReplicas != 0
 	if flags&commandDatabase != 0 {
 		c.DB, c.Databases = r.Uint8(), r.Uint8()
-		if c.DB >= c.Databases || c.Databases > MaxDatabases || !c.hasDatabase() {
-			r.Fail(errDatabase)
+		if c.DB >= c.Databases || c.Databases > keyspace.MaxDatabases || !c.hasDatabase() {
+			r.Fail(ErrDatabase)
 		}
 	}
 	if flags&commandSession != 0 {
@@ -328,7 +331,7 @@ func (c *Command) decode(b []byte, level release.Level) error {
 			r.Fail(errRights)
 		}
 	}
-	n := r.Count(minEncodedArg)
+	n := r.Count(MinEncodedArg)
 	switch {
 	case n == 0:
 		r.Fail(errNoArgs)
@@ -340,10 +343,10 @@ func (c *Command) decode(b []byte, level release.Level) error {
 	}
 	c.Args = slices.Grow(c.Args, n)
 	for range n {
-		c.Args = append(c.Args, r.Bytes(maxCommandArg))
+		c.Args = append(c.Args, r.Bytes(MaxArg))
 	}
 	if version == countsVersion {
-		c.Counts = r.Bytes(maxCommandArg)
+		c.Counts = r.Bytes(MaxArg)
 		if !c.Counts.Valid() {
 			r.Fail(errCounts)
 		}
@@ -361,7 +364,7 @@ func cutMark(b []byte, mark byte) (rest []byte, found bool) {
 // decodePlain is a fast decode for a short command without flags, into the zero c and the memory of
 // args. It returns false for any other input.
 func (c *Command) decodePlain(b []byte, args [][]byte) bool {
-	if len(b) < commandHead+4 || len(b) > maxCommandArg || b[0] != commandVersion || b[1] != 0 {
+	if len(b) < commandHead+4 || len(b) > MaxArg || b[0] != commandVersion || b[1] != 0 {
 		return false
 	}
 	n, rest := binary.LittleEndian.Uint32(b[commandHead:]), b[commandHead+4:]
@@ -371,7 +374,7 @@ func (c *Command) decodePlain(b []byte, args [][]byte) bool {
 	args = args[:n]
 	ok := true
 	for i := range args {
-		args[i], rest, ok = cutField(rest)
+		args[i], rest, ok = CutField(rest)
 	}
 	if !ok || len(rest) > 0 {
 		clear(args)
@@ -381,8 +384,8 @@ func (c *Command) decodePlain(b []byte, args [][]byte) bool {
 	return true
 }
 
-// cutField splits off bytes with a length of 4 bytes before them. After a fault, rest is empty.
-func cutField(b []byte) (field, rest []byte, ok bool) {
+// CutField splits off bytes with a length of 4 bytes before them. After a fault, rest is empty.
+func CutField(b []byte) (field, rest []byte, ok bool) {
 	if len(b) < 4 || uint64(binary.LittleEndian.Uint32(b)) > uint64(len(b)-4) {
 		return nil, nil, false
 	}
@@ -390,8 +393,8 @@ func cutField(b []byte) (field, rest []byte, ok bool) {
 	return b[4:end:end], b[end:], true
 }
 
-// release drops the arguments, which would keep their whole batch in memory.
-func (c *Command) release() {
+// Release drops the arguments, which would keep their whole batch in memory.
+func (c *Command) Release() {
 	clear(c.Args)
 	if cap(c.Args) > maxRetainedArgs {
 		c.Args = nil
@@ -401,18 +404,60 @@ func (c *Command) release() {
 	c.Client = nil
 }
 
-// limit returns the largest size in bytes that the command may give a value.
-func (c *Command) limit() int {
+// ValueLimit returns the largest size in bytes that the command may give a value.
+func (c *Command) ValueLimit() int {
 	if c.MaxValue == 0 || c.MaxValue > command.HardMaxValue {
 		return command.HardMaxValue
 	}
 	return int(c.MaxValue)
 }
 
-func (c *Command) databases() int { return int(cmp.Or(c.Databases, DefaultDatabases)) }
+// DatabaseCount returns the number of databases that the command may name.
+func (c *Command) DatabaseCount() int { return int(cmp.Or(c.Databases, keyspace.DefaultDatabases)) }
 
 // hasDatabase reports whether the encoding needs the field database.
-func (c *Command) hasDatabase() bool { return c.DB != 0 || c.databases() != DefaultDatabases }
+func (c *Command) hasDatabase() bool {
+	return c.DB != 0 || c.DatabaseCount() != keyspace.DefaultDatabases
+}
 
 // hasRights reports whether the encoding needs the field rights.
 func (c *Command) hasRights() bool { return c.Owner != Unowned || c.Purpose != 0 || c.UserBorn != 0 }
+
+// CutName returns the database, the name and the encoded arguments of a command.
+func CutName(b []byte) (db uint8, name, rest []byte) {
+	_, b = clienttag.Cut(b)
+	b, _ = cutMark(b, followsMark)
+	b, _ = cutMark(b, lowDiskMark)
+	b, _, _, _ = cutCountMark(b)
+	if len(b) < commandHead || b[0] < commandVersion || b[0] > countsVersion {
+		return 0, nil, nil
+	}
+	rest = b[commandHead:]
+	if b[1]&commandDatabase != 0 && len(rest) >= commandDatabaseBytes {
+		db, rest = rest[0]%keyspace.MaxDatabases, rest[commandDatabaseBytes:]
+	}
+	if b[1]&commandSession != 0 {
+		if len(rest) < commandSessionBytes {
+			return 0, nil, nil
+		}
+		rest = rest[commandSessionBytes:]
+	}
+	if b[1]&commandUser != 0 {
+		_, rest, _ = CutField(rest)
+	}
+	skip := 4 // the number of arguments
+	if b[0] >= rightsVersion {
+		skip += commandRightsBytes
+	}
+	name, rest, _ = CutField(rest[min(skip, len(rest)):])
+	return db, name, rest
+}
+
+// IsCounted reports whether an encoded command has the mark of [Command.Counted].
+func IsCounted(encoded []byte) bool {
+	_, encoded = clienttag.Cut(encoded)
+	encoded, _ = cutMark(encoded, followsMark)
+	encoded, _ = cutMark(encoded, lowDiskMark)
+	_, counted := cutMark(encoded, countedMark)
+	return counted
+}
