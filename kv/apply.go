@@ -10,7 +10,6 @@ import (
 	"diskv/internal/state/audience"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/state/origin"
-	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -41,16 +40,16 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.caches.reads.forget()
 	elapsed := time.Duration(max(logTime-s.logTime, 0))
 	s.logTime = max(s.logTime, logTime)
-	if s.feed.on() {
-		s.feed.beginSlot(s.feedFacts())
+	if s.feed.On() {
+		s.feed.BeginSlot(s.feedFacts())
 	}
 	s.indexLimits.unknown = !s.indexLimits.logged && s.has(release.BoundedIndexes)
 	if s.indexLimits.logged && s.has(release.DrainingWorkers) { // only then do all members have the same limit
 		s.drain.follow(s.Memory(), s.overfull())
 	}
 	s.reap(reapPerBatch)
-	if s.feed.on() {
-		s.feed.beginCommands(s.feedFacts())
+	if s.feed.On() {
+		s.feed.BeginCommands(s.feedFacts())
 	}
 	if !s.indexLimits.unknown {
 		s.stepIndexes(elapsed)
@@ -189,7 +188,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 		refusal = command.ErrQueryOnly
 	case cmd.Session.IsValid() && !a.Keyed && !a.Write:
 		refusal = command.ErrOnceKeyless
-	case s.replicaOf.withholds(a):
+	case s.replicaOf.Withholds(&a.Admission):
 		refusal = errLoading
 	default:
 		refusal = s.refuseOrDefer(cmd, a)
@@ -259,8 +258,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if s.has(release.DearerPatterns) {
 		s.budget.RaiseMatchPrice()
 	}
-	if s.feed.on() {
-		s.feed.recorder.Charge(!cmd.FromSource)
+	if s.feed.On() {
+		s.feed.Charge(!cmd.FromSource)
 	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.LowDisk = cmd.LowDisk
@@ -295,8 +294,8 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	if a.hold.capacity.Exceeds(len(c.Out)-before) && c.Going() && s.changesKeys() { // a script that only reads loses nothing
 		s.budget.Abandon(relay.TooLargeToHold)
 	}
-	if move := &s.replicaOf.move; move.Guarded && move.Phase == switchover.Switched && c.Logged {
-		guardWayBack(c, programs, s.programs, s.feed.recorder)
+	if s.replicaOf.GuardsWayBack() && c.Logged {
+		s.feed.GuardWayBack(c, programs, s.programs)
 	}
 	if s.publisher.counter != nil {
 		s.endCounting(c, cmd, a)
@@ -372,7 +371,7 @@ func (s *Store) commit() {
 		s.report()
 	}
 	s.observers.reads.reportRest(s.observers.cache)
-	if s.feed.on() {
+	if s.feed.On() {
 		s.commitFeed()
 	}
 	s.work += int64(s.indexes.Commit())

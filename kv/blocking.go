@@ -170,7 +170,7 @@ var inspectionSpec Spec
 //
 // A stream on disk may wait. Its first attempt follows at once, and has the reply of an ordinary execution unless it finds nothing.
 func (s *Store) mayWait(w *Waiter) (may bool) {
-	if w.Write && (w.Command.FewReplicas || s.replicaOf.readOnly()) || w.Grows && s.lacksMemoryFor(w.spec, w.Command.Args, nil) {
+	if w.Write && (w.Command.FewReplicas || s.replicaOf.ReadOnly()) || w.Grows && s.lacksMemoryFor(w.spec, w.Command.Args, nil) {
 		return false
 	}
 	if s.pausesWorker(w.spec, w.Command.Args) {
@@ -219,7 +219,7 @@ func (s *Store) supply(db uint8, key []byte, from waitKind) (n int64, _ error) {
 	switch {
 	case !s.shards.Serves(shard.Of(key)):
 		return 0, nil // the waiters follow the shard
-	case s.replicaOf.readOnly():
+	case s.replicaOf.ReadOnly():
 		return plenty, nil
 	}
 	err := s.inspect(db, func(c *command.Call) { n = countElements(c, key, from) })

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"diskv/internal/release"
-	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/generic"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/types"
@@ -15,7 +15,7 @@ import (
 const databaseName = "diskv.db"
 
 // commands is the table of all commands.
-var commands = request.NewTable(keyCommands...).With(storeCommands...)
+var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands, replication.Commands)...)
 
 // keyCommands are the commands that see only keys and their indexes.
 var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
@@ -78,22 +78,8 @@ var storeCommands = command.Group("server", []command.Entry{
 	{Name: "diskv.acl", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: editUsers,
 		Syntax: "edit arg...",
 		Since:  "0.1.0", Complexity: "O(N) where N is the number of users.", Summary: "Change the users of the group; only members send it"},
-	{Name: "diskv.feed", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: renewFeed, Level: release.ReplicaFeed,
-		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the replication stream on; members send it"},
-	{Name: feedqueue.Command, Arity: -4, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: feedMessages, Level: release.ReplicatedMessages,
-		Syntax: "((PUBLISH|SPUBLISH) channel message)...", Since: "0.7.0", Complexity: "O(N) where N is the number of messages.",
-		Summary: "Add published messages to the replication stream; members send it"},
 	{Name: "diskv.settings", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: changeSettings,
 		Syntax: "(name value)...", Since: "0.1.0", Complexity: "O(1)", Summary: "Change settings of the group"},
-	{Name: "diskv.follow", Arity: 2, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: follow, Level: release.ReplicaOf,
-		Syntax: "address", Since: "0.2.0", Complexity: "O(1)", Summary: "Change the source of the group; REPLICAOF sends it"},
-	{Name: "diskv.sourcelogin", Arity: 3, Flags: Write | command.NoData | Admin | NoScript | NoMulti | command.Secret,
-		Run: changeLogin, Level: release.ReplicaOf,
-		Syntax: "(USER:name|PASSWORD:password|TLS:(YES|NO))",
-		Since:  "0.2.0", Complexity: "O(1)", Summary: "Change the login at the source; CONFIG SET sends it"},
-	{Name: "diskv.switchover", Arity: 3, Flags: Write | command.NoData | Admin | NoScript | NoMulti | command.Secret,
-		Run: editSwitchover, Level: release.Switchover,
-		Syntax: "phase edit", Since: "0.3.0", Complexity: "O(1)", Summary: "Change the state of a move; DISKV.MIGRATE sends it"},
 
 	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
 		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,

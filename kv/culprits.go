@@ -95,7 +95,7 @@ func (s *Store) blame(cmd *Command, spec *Spec, t *request.Transaction) {
 		s.followUndo(cmd.Args)
 	}
 	drops := s.indexes.DroppingSince(s.space.Slot)
-	if !drops && !c.watch.Needs(&c.effect, now) || cmd.FromSource || s.replicaOf.readOnly() || cmd.Purpose == ForMigrate {
+	if !drops && !c.watch.Needs(&c.effect, now) || cmd.FromSource || s.replicaOf.ReadOnly() || cmd.Purpose == ForMigrate {
 		return
 	}
 	w := deletions.Write{

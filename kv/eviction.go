@@ -64,7 +64,7 @@ func (s *Store) Policy() string { return policySyntax.Format(int64(s.setup.setti
 
 // CanEvict reports whether the policy allows the eviction of any key.
 func (s *Store) CanEvict() bool {
-	return s.setup.settings.Policy.Candidates(s.space.Keys, s.space.Expires) > 0 && !s.shards.Detached() && !s.replicaOf.readOnly()
+	return s.setup.settings.Policy.Candidates(s.space.Keys, s.space.Expires) > 0 && !s.shards.Detached() && !s.replicaOf.ReadOnly()
 }
 
 // outrunsEviction reports whether a cache has used half of its reserve. The leader paces writes by their size, but a short

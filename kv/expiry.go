@@ -36,7 +36,7 @@ func (s *Store) reap(n int) {
 			continue
 		}
 		db, next := s.space.FirstDeadline()
-		if db == nil || next.At > now || s.replicaOf.readOnly() {
+		if db == nil || next.At > now || s.replicaOf.ReadOnly() {
 			break
 		}
 		first, ok := db.Shards[next.Shard].Deadlines.Min()
@@ -72,7 +72,7 @@ func (s *Store) NextExpiry() (at int64, ok bool) {
 		return s.logTime, true
 	}
 	due := s.sessions.NextEnd()
-	if !s.replicaOf.readOnly() {
+	if !s.replicaOf.ReadOnly() {
 		due = s.space.FirstDue(due)
 	}
 	if due > math.MaxInt64/nanosPerMilli {

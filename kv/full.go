@@ -28,7 +28,7 @@ func loadsProgram(s *Spec) bool { return s.Flags&command.StoredPrograms != 0 && 
 
 // shortages returns the conditions of a logged command, outside scripts.
 func (s *Store) shortages(cmd *Command, a *admission) conditions {
-	c := conditions{fewReplicas: cmd.FewReplicas, readOnly: s.replicaOf.readOnly()}
+	c := conditions{fewReplicas: cmd.FewReplicas, readOnly: s.replicaOf.ReadOnly()}
 	if cmd.Waiting || cmd.Purpose == ForRefund {
 		return c
 	}

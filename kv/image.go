@@ -8,6 +8,7 @@ import (
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
@@ -26,8 +27,9 @@ type Image struct {
 	tombstones        keyspace.Tombstones
 	sessions          session.Snapshot
 	shards            sharding.Snapshot
-	replicaOf         replicaOfImage
-	feed              feedImage
+	replicaOf         replication.LinkImage
+	staged            *Image // the full copy of the link; nil: none
+	feed              replication.FeedImage
 	indexes           search.Image
 	stubs, namesFiles bool  // see KeepStubs; a staged copy has the files of its group
 	inFiles           int64 // the bytes that stubs save
@@ -50,9 +52,13 @@ func (m *Image) Config() uint64 {
 func (s *Store) Image() *Image {
 	copied := s.state
 	copied.origins = s.origins.Image()
+	var staged *Image
+	if s.staged() != nil {
+		staged = s.staged().Image()
+	}
 	return &Image{
 		state: copied, view: s.space.View(), loan: s.space.Lend(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
-		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.image(), feed: s.feed.image(),
+		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.Image(), staged: staged, feed: s.feed.Image(),
 		indexes: s.indexes.Image(), bytes: s.Bytes(), inFiles: s.space.Spillable.InFiles(keyspace.StubBytes), failure: s.values.Failure(),
 	}
 }
@@ -71,7 +77,7 @@ func (m *Image) KeepStubs() {
 		return
 	}
 	m.namesFiles = len(m.view.Files) > 0
-	for part := m; part != nil && !part.stubs; part = part.replicaOf.staged {
+	for part := m; part != nil && !part.stubs; part = part.staged {
 		part.stubs = true
 		m.bytes -= part.inFiles
 	}
@@ -80,7 +86,7 @@ func (m *Image) KeepStubs() {
 
 // Close follows the last read of a value, so that removed value files can give their space back. [Image.Drain] and [RDB.WriteTo] call it.
 func (m *Image) Close() {
-	for part := m; part != nil; part = part.replicaOf.staged {
+	for part := m; part != nil; part = part.staged {
 		part.loan.End()
 	}
 }

@@ -5,11 +5,10 @@ import (
 
 	"diskv/internal/data/seq"
 	"diskv/internal/data/stream"
-	"diskv/internal/quoted"
 	"diskv/internal/redis/rdb"
-	"diskv/internal/redis/script"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/replication"
 )
 
 // A replica drops its data and its dump.rdb before it reads the first byte of a full copy. So the choice of a
@@ -50,8 +49,8 @@ func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
 func (m *Image) firstUse(f rdb.Features, o RDBOptions) (by string) {
 	if !o.WithoutLibraries {
 		for l := range m.programs.Libraries {
-			if featuresOf(l)&f != 0 {
-				by = nameOfLibrary(l)
+			if replication.LibraryFeatures(l)&f != 0 {
+				by = replication.DescribeLibrary(l)
 				break
 			}
 		}
@@ -69,19 +68,6 @@ func (m *Image) firstUse(f rdb.Features, o RDBOptions) (by string) {
 	}
 	return by
 }
-
-func featuresOf(l *script.Library) rdb.Features {
-	f := rdb.Libraries
-	if l.NeedsValkey() {
-		f |= rdb.ValkeyLibraries
-	}
-	if l.NeedsClock() {
-		f |= rdb.ClockLibraries
-	}
-	return f
-}
-
-func nameOfLibrary(l *script.Library) string { return quoted.Sprintf("library %.200q", l.Name) }
 
 func (m *Image) firstDatedHash() string {
 	for _, d := range m.view.Used() {
@@ -120,4 +106,16 @@ func (m *Image) firstItem(wanted func(keyspace.Item) bool) (by string) {
 		}
 	}
 	return ""
+}
+
+// firstOfModules returns the first key whose type has one of some features.
+func (m *Image) firstOfModules(features rdb.Features) (by string, feature rdb.Features) {
+	if features&(rdb.Documents|rdb.Filters) == 0 {
+		return "", 0
+	}
+	by = m.firstItem(func(it keyspace.Item) bool {
+		feature = rdb.FeatureOfType(uint8(it.Kind())) & features
+		return feature != 0
+	})
+	return by, feature
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/types"
 )
 
@@ -47,11 +48,14 @@ func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
 	if err != nil {
 		return nil, err
 	}
-	awaits, err := m.awaitedIndexes(o)
+	awaits := false
+	if !o.ForDiskv && !o.WithoutKeys {
+		awaits, err = replication.AwaitsIndexes(m.indexes.Snapshot, &m.setup.settings, o.Absent)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return &RDB{Position: m.feed.end, AwaitsIndexes: awaits, image: m, options: o}, nil
+	return &RDB{Position: m.feed.End, AwaitsIndexes: awaits, image: m, options: o}, nil
 }
 
 // Dialect returns the setting rdb-dialect.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"diskv/internal/redis/indexdef"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -16,6 +17,9 @@ type IndexStatus = search.Status
 
 // Indexes describes the indexes, by database and name.
 func (s *Store) Indexes() []IndexStatus { return s.indexes.Present().Status() }
+
+// Indexes returns the definitions of the indexes, by database and name.
+func (m *Image) Indexes() []indexdef.Definition { return m.indexes.Definitions() }
 
 // GraphTask is some work on the HNSW graphs of this process, for another goroutine.
 type GraphTask = search.GraphTask
@@ -33,7 +37,7 @@ func (s *Store) DroppingSince(slot uint64) bool {
 }
 
 // dropsKeys reports whether a drop takes steps. Like expiry, it rests while the group is read-only.
-func (s *Store) dropsKeys() bool { return s.indexes.Dropping() && !s.replicaOf.readOnly() }
+func (s *Store) dropsKeys() bool { return s.indexes.Dropping() && !s.replicaOf.ReadOnly() }
 
 // stepIndexes continues a drop, which frees memory, or else a scan. elapsed is the log time since the last slot.
 func (s *Store) stepIndexes(elapsed time.Duration) {

@@ -177,7 +177,7 @@ func (s *Store) refuseGrowth(now int64, a *admission) string {
 // refuseScripts runs the decoded call or transaction dry to its end, and returns its error or "".
 func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
 	effect := dryUnknown
-	if !s.replicaOf.withholds(a) && a.mayRunToEnd() {
+	if !s.replicaOf.Withholds(&a.Admission) && a.mayRunToEnd() {
 		effect = s.runDry(nil, now, a, forRefusal).effect
 	}
 	switch {

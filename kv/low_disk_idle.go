@@ -84,7 +84,7 @@ func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
 
 // isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway take no space.
 func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
-	if !a.Write || cmd.Purpose != 0 || s.replicaOf.withholds(a) {
+	if !a.Write || cmd.Purpose != 0 || s.replicaOf.Withholds(&a.Admission) {
 		return false
 	}
 	return !s.shortages(cmd, a).lowDisk || s.mayFindPresent(a)

@@ -19,7 +19,7 @@ import (
 // and their replies, scripts, the pieces of large commands, a staged copy, indexes, and a fixed cost for each. It depends
 // on the state alone. So it is the same on every member, and after a restore. [Store.HeldReplies] have a share of their own.
 func (s *Store) Memory() int64 {
-	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory(s.level) + s.origins.Unfinished() + s.replicaOf.stagedMemory() +
+	return s.space.Bytes + s.shards.Bytes() + s.programs.Memory(s.level) + s.origins.Unfinished() + s.replicaOf.StagedMemory() +
 		(keyspace.ItemMemory-keyspace.EntryOverhead)*int64(s.space.Keys+s.shards.MovingKeys()) +
 		keyspace.DeadlineMemory*int64(s.space.Expires+s.space.Dated) +
 		s.sessions.Overhead() - s.sessions.HeldBytes() + s.indexes.Memory()
@@ -108,7 +108,7 @@ func (s *Store) LeaderEvicts() bool { return s.has(release.LoggedVictims) && s.C
 
 // limit returns the limit on the data, or 0. The limit of a batch may lack maxmemory.
 func (s *Store) limit() int64 {
-	if own := s.MemoryCap(); own != 0 && s.has(release.LoggedVictims) && !s.replicaOf.following() {
+	if own := s.MemoryCap(); own != 0 && s.has(release.LoggedVictims) && !s.replicaOf.Following() {
 		return min(own, cmp.Or(s.memoryLimit, own))
 	}
 	return s.memoryLimit
@@ -175,11 +175,12 @@ func (s *Store) Compact() (steps iter.Seq[func()]) {
 // DropKeys frees the keys of a store that a snapshot is about to replace. Users, settings and the places of the
 // shards stay readable, but the store must not execute anything, or give an image.
 func (s *Store) DropKeys() {
-	s.feed.end()
+	s.feed.End()
 	slot := s.space.Slot
 	s.space = keyspace.NewSpace()
 	s.space.Slot, s.space.Budget = slot, &s.budget
-	s.replicaOf.staged, s.call = nil, command.Call{}
+	s.replicaOf.Staged = nil
+	s.call = command.Call{}
 	s.indexes.Free()
 	s.values.Close()
 	s.caches.prefetch = prefetch{}

@@ -61,8 +61,8 @@ func publish(c *command.Call) {
 	if c.Spend(work.Publish+size) && c.Budget.Keep(command.PublicationBytes+size) && s.publisher.listener != nil {
 		work.PileOf(&s.publisher.pending).Add(Publication{scope, bytes.Clone(channel), c.Budget.Append([]byte{}, payload)})
 	}
-	if f := &s.feed; f.on() && c.Logged && !s.replicaOf.move.Phase.Frozen() && c.Going() {
-		f.recordMessage(strings.ToUpper(c.Spec.Name), Publication{scope, channel, payload})
+	if f := &s.feed; f.On() && c.Logged && !s.replicaOf.Frozen() && c.Going() {
+		f.RecordMessage(strings.ToUpper(c.Spec.Name), scope == ToShard, channel, payload)
 	}
 	if c.InScript && c.Has(release.DiscardedCounts) {
 		engine := s.scripting.engine.At(c.Level)

@@ -110,7 +110,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 		return resp.AppendError(dst, refusal), nil, true
 	case a.Keyed && !s.shards.Serves(a.Shard):
 		return resp.AppendError(dst, s.shards.WrongShard(a.Shard)), nil, true
-	case s.replicaOf.withholds(a):
+	case s.replicaOf.Withholds(&a.Admission):
 		return resp.AppendError(dst, errLoading), nil, true
 	case s.shards.Detached():
 		return resp.AppendError(dst, sharding.ErrDetached), nil, true

@@ -187,7 +187,7 @@ func (r *restorer) finish() (*Store, error) {
 	if r.records.Section() != image.AtEnd {
 		return nil, fmt.Errorf("%w: the end record is missing", ErrRecord)
 	}
-	if err := errors.Join(s.shards.FinishRestore(), s.replicaOf.finishRestore(r.staged, s.Sharded(), s.space.Slot)); err != nil {
+	if err := errors.Join(s.shards.FinishRestore(), r.finishLink()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRecord, err)
 	}
 	if s.Sharded() && (len(s.indexes.Present()) > 0 || s.indexes.Dropping()) {

@@ -2,13 +2,13 @@ package kv
 
 import (
 	"bytes"
-	"errors"
 	"io"
 
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/replication"
 	"diskv/shard"
 )
 
@@ -24,23 +24,19 @@ func NewSandbox(now int64) *Sandbox {
 	s := New()
 	s.RaiseLevel(release.Current)
 	s.Begin(1, now*nanosPerMilli)
-	s.replicaOf.link.Follow("sandbox")
+	s.replicaOf.State.Follow("sandbox")
 	return &Sandbox{store: s, empty: s.Memory()}
 }
 
 // Do executes a command in a database. It keeps none of the arguments.
 func (b *Sandbox) Do(db int, args [][]byte) error {
 	if db >= MaxDatabases {
-		return errors.New(refused(args, command.ErrDBIndex).text)
+		return replication.Refusal(args, command.ErrDBIndex)
 	}
 	s := b.store
 	s.LimitMemory(0)
 	s.Begin(s.Slot()+1, s.logTime)
-	cmd := Command{Databases: MaxDatabases, DB: uint8(db), User: Member, NoTouch: true, FromSource: true}
-	if refusal := s.executeFromSource(&cmd, [][][]byte{args}, false); refusal != nil {
-		return errors.New(refusal.text)
-	}
-	return nil
+	return replication.Execute(&sourceTarget{store: s}, s.stepFacts(), uint8(db), args)
 }
 
 // Emptied returns a new sandbox with the same time and the same indexes. Its memory leaves out their definitions.

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/script"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -383,4 +385,16 @@ func (s *scripting) keep(m ScriptMessage) {
 	if len(s.messages) < maxMessages {
 		s.messages = append(s.messages, m)
 	}
+}
+
+// refusesWrites reports whether a script must leave the keys alone.
+func refusesWrites(c *command.Call) bool { return storeOf(c).replicaOf.ReadOnly() && !c.FromSource }
+
+// failedAtSourceToo reports whether a script of a source has failed for a reason of its own. A Redis before 7.0
+// may pass on such a script, because its writes before the error stay.
+func failedAtSourceToo(c *command.Call, failure string) bool {
+	if !c.Has(release.LenientFollowing) || failure == "" {
+		return false
+	}
+	return !replication.NamesLimit(failure) && !strings.Contains(failure, errUnknownInScript)
 }

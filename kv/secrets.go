@@ -30,7 +30,7 @@ func overwrite(secrets ...*string) {
 // HidePasswords overwrites the passwords of the source, for a backup.
 func (m *Image) HidePasswords() {
 	if r := &m.replicaOf; m.level >= release.BackupsWithoutPasswords {
-		overwrite(&r.link.Login.Password, &r.move.Sentinels.Login.Password, &r.move.Notes)
+		overwrite(&r.State.Login.Password, &r.Move.Sentinels.Login.Password, &r.Move.Notes)
 	}
 }
 

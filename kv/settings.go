@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"diskv/internal/data/datatype"
 	"diskv/internal/data/stream"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
@@ -16,6 +17,7 @@ import (
 	"diskv/internal/state/settingdef"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/replication"
 )
 
 // GroupSetting describes a setting that holds for a whole group.
@@ -183,14 +185,14 @@ func changeSettings(c *command.Call) {
 		}
 	}
 	if !c.Checking() {
-		s, fed := storeOf(c), indexFeatures(0, c.Settings)
+		s, fed := storeOf(c), replication.IndexFeatures(0, c.Settings)
 		if refusal := refuseEndOfValuesOnDisk(s, &next); refusal != "" {
 			c.Fail(refusal)
 			return
 		}
 		s.replaceSettings(next)
-		if fed != indexFeatures(0, &next) && s.feed.on() && !s.replicaOf.move.Phase.Frozen() {
-			s.feed.repeatIndexes(s.indexes.Present(), s.feedFacts())
+		if fed != replication.IndexFeatures(0, &next) && s.feed.On() && !s.replicaOf.Frozen() {
+			s.feed.RepeatIndexes(s.feedFacts())
 		}
 		s.shareEdits(settingEdits(&next, func(g *GroupSetting) bool { // no valid value is the name of a setting
 			return slices.ContainsFunc(c.Args[1:], func(arg []byte) bool { return string(arg) == g.Name })
@@ -277,4 +279,31 @@ func ChoiceSyntax(words ...string) Syntax {
 		}
 		return 0, "argument(s) must be one of the following: " + strings.Join(words, ", ")
 	}, func(value int64) string { return words[value] }}
+}
+
+var modulesSyntax = Syntax{parseModules, formatModules}
+
+func parseModules(text []byte) (bits int64, refusal string) {
+	wrong := "argument(s) must be among the modules " + formatModules(-1)
+	if len(text) > maxSettingText {
+		return 0, wrong
+	}
+	for name := range bytes.FieldsSeq(text) {
+		i := slices.IndexFunc(datatype.Modules, func(m datatype.Module) bool { return strings.EqualFold(m.Name, string(name)) })
+		if i < 0 {
+			return 0, wrong
+		}
+		bits |= 1 << i
+	}
+	return bits, ""
+}
+
+func formatModules(bits int64) string {
+	var names []string
+	for i, m := range datatype.Modules {
+		if bits&(1<<i) != 0 {
+			names = append(names, m.Name)
+		}
+	}
+	return strings.Join(names, " ")
 }

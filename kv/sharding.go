@@ -6,10 +6,10 @@ import (
 
 	"diskv/internal/quoted"
 	"diskv/internal/release"
-	"diskv/internal/state/switchover"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
@@ -22,25 +22,25 @@ import (
 // shardHost is the [sharding.Host] of a store.
 type shardHost struct {
 	observers *observers
-	feed      *feed
+	feed      *replication.Feed
 	tracer    *tracer
 }
 
 func (h shardHost) ShardLeft(id shard.ID, d *keyspace.ShardData) {
 	h.observers.shardLeft(id, d)
 	h.tracer.shardMove(movedShard{data: d})
-	h.feed.end()
+	h.feed.End()
 }
 
 func (h shardHost) ShardArrived(d *keyspace.ShardData) {
 	h.tracer.shardMove(movedShard{data: d, arrives: true})
 	h.observers.changedAll(func(CacheObserver) {})
-	h.feed.end()
+	h.feed.End()
 }
 
 func (h shardHost) ServiceChanged() {
 	h.observers.changedAll(nil)
-	h.feed.end()
+	h.feed.End()
 }
 
 func (shardHost) CheckValues(level release.Level, partial *keyspace.ShardData, entries []byte) (int64, error) {
@@ -102,10 +102,8 @@ func (s *Store) Obstacles() (obstacles []string) {
 	if s.Sharded() {
 		return nil
 	}
-	if s.replicaOf.move.Phase != switchover.None {
-		obstacles = append(obstacles, "the move from "+s.replicaOf.move.Source+" has not ended, and a sharded cluster has no way back: end it with REPLICAOF NO ONE")
-	} else if s.replicaOf.following() {
-		obstacles = append(obstacles, "the group follows "+s.replicaOf.link.Address+", which a sharded cluster cannot: end that with REPLICAOF NO ONE")
+	if obstacle := s.replicaOf.Obstacle(); obstacle != "" {
+		obstacles = append(obstacles, obstacle)
 	}
 	for _, db := range s.Databases() {
 		if db.Number != 0 {

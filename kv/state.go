@@ -80,12 +80,9 @@ func init() {
 		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.drain.read(in, count) },
 	}, {
 		kinds: []byte{image.Source, image.Switchover, image.Staged}, since: release.ReplicaOf,
-		bytes: func(s *Store) int64 { return s.replicaOf.bytes() },
-		write: func(m *Image, w *image.Writer) { m.replicaOf.write(w) },
-		read: func(r *restorer, in *wire.Reader, _ uint32) {
-			expect(in, !r.nested)
-			r.store.replicaOf.read(in, r.kind, r.records.Level, r.ofCopy)
-		},
+		bytes: func(s *Store) int64 { return s.replicaOf.Bytes() },
+		write: (*Image).writeLink,
+		read:  (*restorer).readLink,
 	}, {
 		kinds: []byte{image.Programs, image.Ledger, image.Changes},
 		bytes: func(s *Store) int64 { return s.programs.Bytes() },
@@ -95,8 +92,8 @@ func init() {
 		},
 	}, {
 		kinds: []byte{image.Feed}, since: release.ReplicaFeed,
-		write: func(m *Image, w *image.Writer) { m.feed.write(w) },
-		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.feed.read(in, count, r.store.feedFacts()) },
+		write: func(m *Image, w *image.Writer) { m.feed.Write(w) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.feed.Read(in, count, r.store.feedFacts()) },
 	}, {
 		kinds: []byte{image.Setup}, since: release.SharedSetup,
 		bytes: func(s *Store) int64 { return s.setup.ledger.Bytes() },
@@ -192,6 +189,6 @@ func (s *Store) Origins() *origin.Table { return &s.origins }
 // because the new members may have less memory.
 func (s *Store) ForgetOrigins() {
 	s.origins = origin.Table{}
-	s.feed.end()
+	s.feed.End()
 	s.indexes.PrepareForNewGroup()
 }

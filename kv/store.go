@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/replication"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
@@ -45,8 +46,8 @@ type Store struct {
 	space     keyspace.Space
 	sessions  session.Table
 	shards    *sharding.State
-	replicaOf replicaOf
-	feed      feed
+	replicaOf replication.Link
+	feed      replication.Feed
 	indexes   search.Set
 
 	// Of the present batch. The log carries its limits.
@@ -116,7 +117,8 @@ func newStore(group shard.GroupID) *Store {
 		sessions:  session.NewTable(),
 		scripting: scripting{commands: scriptCommands},
 	}
-	s.space.Budget, s.feed.space = &s.budget, &s.space
+	s.space.Budget = &s.budget
+	s.feed = replication.NewFeed(&s.space)
 	s.useValues(spill.New(&valuesHost{store: s}))
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed, &s.tracer})
 	s.indexes = search.NewSet((*storeEnv)(s))

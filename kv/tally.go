@@ -3,6 +3,7 @@ package kv
 import (
 	"bytes"
 	"errors"
+	"strings"
 
 	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
@@ -114,6 +115,14 @@ func (n *counting) countsLookups() bool {
 }
 
 func failedAt(out []byte, start int) bool { return len(out) > start && out[start] == '-' }
+
+// errorText returns the text of an error reply, or nothing for another reply.
+func errorText(reply []byte) string {
+	if !failedAt(reply, 0) {
+		return ""
+	}
+	return strings.TrimSpace(string(reply[1:]))
+}
 
 // recordError remembers the reply at out[start] if it is an error. The script has then
 // caught the previous one.

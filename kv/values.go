@@ -78,8 +78,8 @@ func (h *valuesHost) Ruin() {
 
 // stores yields the store, and its staged copy if it has one.
 func (h *valuesHost) stores(yield func(*Store) bool) {
-	if yield(h.store) && h.store.replicaOf.staged != nil {
-		yield(h.store.replicaOf.staged)
+	if yield(h.store) && h.store.staged() != nil {
+		yield(h.store.staged())
 	}
 }
 
@@ -94,7 +94,7 @@ func (h *valuesHost) Shards() iter.Seq[keyspace.Handle] {
 	h.store.caches.prefetch.results.forget()
 	var spaces []iter.Seq[keyspace.Handle]
 	for s := range h.stores {
-		spaces = append(spaces, s.space.Handles(func() bool { return s == h.store || s == h.store.replicaOf.staged }))
+		spaces = append(spaces, s.space.Handles(func() bool { return s == h.store || s == h.store.staged() }))
 	}
 	state := h.store.shards
 	moving := state.Snapshot()
@@ -152,7 +152,7 @@ func (h *valuesHost) Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item]
 	logTime = max(logTime, s.logTime)
 	now := logTime / nanosPerMilli
 	return func(yield func(keyspace.Item) bool) {
-		if now >= s.space.Due && !s.replicaOf.readOnly() {
+		if now >= s.space.Due && !s.replicaOf.ReadOnly() {
 			for db, it := range s.space.Expiring(now, min(reapPerBatch+commands*reapPerCommand, maxDeclared)) {
 				if it.Cold() && s.indexes.Present().Hold(db, it) && !yield(it) {
 					return
@@ -230,7 +230,7 @@ func (d *declared) encoded(cmd *Command, body []byte) {
 
 // step visits the commands in the stream of a source.
 func (d *declared) step(encoded []byte) {
-	link := &d.store.replicaOf.link
+	link := &d.store.replicaOf.State
 	if link.Phase != upstream.Streaming {
 		return
 	}
@@ -320,7 +320,7 @@ func (d *declared) keys(db *keyspace.Database, spec *Spec, args [][]byte) {
 	indexes := d.store.indexes.Present()
 	loads := command.LoadsValues(spec, args)
 	removes := len(indexes) > 0 && spec.Flags&command.DropsValues != 0
-	compares := d.store.feed.on() && strings.HasPrefix(spec.Name, "restore") // the replication stream gets the difference
+	compares := d.store.feed.On() && strings.HasPrefix(spec.Name, "restore") // the replication stream gets the difference
 	if !loads && !removes && !compares {
 		return
 	}

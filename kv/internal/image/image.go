@@ -46,7 +46,7 @@
 //	programs  count times: kind u8 (0: EVAL, 1: SCRIPT LOAD, 2: library), source u32 + bytes
 //	ledger    number u64 of the last change, latest date i64 (ms), dates i64 of the last forgotten script and deletion
 //	changes   count times: number u64, learned u8, a change (package program); only a dormant library has its source
-//	feed      see kv/feed.go; from format 4 on
+//	feed      see kv/internal/replication/feed.go; from format 4 on
 //	setup     see package setup; from feature level 0.3 on
 //	tombstones  see [keyspace.Tombstones.Records]; from feature level 0.3 on
 //	index     see package search; from feature level 0.3 on

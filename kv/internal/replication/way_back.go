@@ -1,12 +1,12 @@
-package kv
+package replication
 
 import (
 	"cmp"
 	"fmt"
 
 	"diskv/internal/redis/rdb"
+	"diskv/internal/state/switchover"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/effect"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -16,20 +16,23 @@ import (
 // such a write instead. Many commands can make one, such as RESTORE or a script, so the guard looks at the result. The feed
 // alone would not do, because it may be off while the old primary is down.
 
-// guardWayBack abandons a command that has stored what rdb-dialect and replica-modules rule out. The store then undoes it,
-// with its whole transaction or script. The recorder is nil while the feed is off.
-func guardWayBack(c *command.Call, before, after *program.Set, recorder *effect.Recorder) {
+// GuardsWayBack reports whether logged commands must pass [Feed.GuardWayBack].
+func (l *Link) GuardsWayBack() bool { return l.Move.Guarded && l.Move.Phase == switchover.Switched }
+
+// GuardWayBack abandons a command that has stored what rdb-dialect and replica-modules rule out. The store then undoes it,
+// with its whole transaction or script. The feed may be off.
+func (f *Feed) GuardWayBack(c *command.Call, before, after *program.Set) {
 	if c.Budget.Overdrawn() {
 		return
 	}
 	dialect := cmp.Or(rdb.Dialect(c.Settings.Dialect), rdb.Redis70)
-	lacking := dialect.Lacks()&rdb.Essential | dialect.Absent(replicaModules(c.Settings))
+	lacking := dialect.Lacks()&rdb.Essential | dialect.Absent(Modules(c.Settings))
 	by, feature := changedKeyWith(c, lacking)
 	if feature == 0 && before != after {
 		by, feature = newLibraryWith(before, after, lacking)
 	}
-	if feature == 0 && recorder != nil { // a key or an expiry that the command has deleted again
-		by, feature = recorder.FirstStored(lacking)
+	if feature == 0 && f.On() { // a key or an expiry that the command has deleted again
+		by, feature = f.recorder.FirstStored(lacking)
 	}
 	if feature != 0 {
 		c.Budget.Abandon(fmt.Sprintf("ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first", by, feature))
@@ -64,8 +67,8 @@ func newLibraryWith(before, after *program.Set, features rdb.Features) (by strin
 		if old := before.Library(l.Name); old != nil && old.Source == l.Source {
 			continue
 		}
-		if used := featuresOf(l) & features; used != 0 {
-			return nameOfLibrary(l), used
+		if used := LibraryFeatures(l) & features; used != 0 {
+			return DescribeLibrary(l), used
 		}
 	}
 	return "", 0

@@ -1,4 +1,4 @@
-package kv
+package replication
 
 import (
 	"slices"
@@ -11,10 +11,10 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// ReplicatesMessages reports whether the feed wants the messages of plain PUBLISH and SPUBLISH commands. Like a replica of Redis,
+// WantsMessages reports whether the feed wants the messages of plain PUBLISH and SPUBLISH commands. Like a replica of Redis,
 // a group that follows a source passes on only the messages of that source.
-func (s *Store) ReplicatesMessages() bool {
-	return s.feed.on() && s.has(release.ReplicatedMessages) && s.setup.settings.ReplicatePublish != 0 && !s.replicaOf.readOnly()
+func (f *Feed) WantsMessages(link *Link, level release.Level, s *command.Settings) bool {
+	return f.On() && level >= release.ReplicatedMessages && s.ReplicatePublish != 0 && !link.ReadOnly()
 }
 
 // feedMessages implements DISKV.MESSAGES (publish|spublish) channel message ... The subscribers of the group have these messages
@@ -34,29 +34,26 @@ func feedMessages(c *command.Call) {
 	if c.Checking() || !c.Spend(size) {
 		return
 	}
-	s := storeOf(c)
+	f, link, at := envOf(c).Replication()
 	for message := range slices.Chunk(words, feedqueue.WordsPerMessage) {
-		if !c.Logged || !s.ReplicatesMessages() {
+		if !c.Logged || !f.WantsMessages(link, at.Level, at.Settings) {
 			break
 		}
-		name, scope := feedqueue.Publish, ToCluster
-		if string(message[0]) == feedqueue.ShardPublish {
-			name, scope = feedqueue.ShardPublish, ToShard
-		}
-		s.feed.recorder.Charge(false)
-		s.feed.recordMessage(name, Publication{scope, message[1], message[2]})
-		s.commitFeed()
+		name := string(message[0])
+		f.Charge(false)
+		f.RecordMessage(name, name == feedqueue.ShardPublish, message[1], message[2])
+		envOf(c).AddWork(f.Commit(at.Programs, at.Settings.FeedBacklog))
 	}
 	c.OK()
 }
 
-// recordMessage records a message under the name of its command, unless the dialect of the replicas lacks that.
-func (f *feed) recordMessage(name string, p Publication) {
-	if p.Scope == ToShard {
-		offered := f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", p.Channel) })
+// RecordMessage records a message under the name of its command, unless the dialect of the replicas lacks that.
+func (f *Feed) RecordMessage(name string, toShard bool, channel, payload []byte) {
+	if toShard {
+		offered := f.recorder.Offer(rdb.ShardMessages, func() string { return quoted.Sprintf("channel %.200q", channel) })
 		if !offered {
 			return
 		}
 	}
-	f.recorder.Add(name, p.Channel, p.Payload)
+	f.recorder.Add(name, channel, payload)
 }
