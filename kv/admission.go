@@ -6,10 +6,11 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/shortage"
 )
 
 // A command passes two checks before it runs, whether it comes alone, in a transaction or from a
-// script. [request.Admission.Admit] needs only the arguments. [admission.refusal] depends on the state.
+// script. [request.Admission.Admit] needs only the arguments. [shortage.Check] depends on the state.
 
 // admission is an admitted command with what belongs to one execution of it.
 type admission struct {
@@ -19,40 +20,6 @@ type admission struct {
 	read readLimit
 
 	deferredRefusal string // see [Store.refuseOrDefer]
-}
-
-// conditions are the facts about the state that can prevent a valid command.
-type conditions struct {
-	full         bool // the command gets no more memory
-	lowDisk      bool // the command gets no more disk space
-	fewReplicas  bool // see [Command.FewReplicas]
-	inScript     bool
-	pausesWorker bool // see [Store.pausesWorker]
-	readOnly     bool // the group follows a source
-}
-
-const errNoReplicas = "NOREPLICAS Not enough good replicas to write."
-
-// refusal returns the error for a command or transaction that must not run now, or nothing.
-func (a *admission) refusal(c conditions) string {
-	lacksMemory, lacksReplicas := a.Grows && c.full, a.NeedsReplicas && c.fewReplicas
-	switch {
-	case c.readOnly && a.Transaction != nil && a.ChangesData():
-		return "EXECABORT Transaction discarded because of: " + errReadOnly
-	case c.readOnly && a.ChangesData():
-		return errReadOnly
-	case a.Grows && c.lowDisk:
-		return errLowDisk
-	case lacksReplicas && c.inScript: // as in Redis, only a script checks the replicas first
-		return errNoReplicas
-	case lacksMemory || c.pausesWorker:
-		return OutOfMemory
-	case lacksReplicas && a.Transaction != nil:
-		return "EXECABORT Transaction discarded because of: " + errNoReplicas
-	case lacksReplicas:
-		return errNoReplicas
-	}
-	return ""
 }
 
 // admitKeys checks the keys of a command that is no transaction.
@@ -81,4 +48,33 @@ func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 		*a = admission{}
 	}
 	return a, refusal
+}
+
+// checkShortage decides whether a command must not run now, outside scripts.
+func (s *Store) checkShortage(cmd *Command, a *admission) shortage.Verdict {
+	facts := shortage.Facts{
+		ReadOnly:    s.replicaOf.ReadOnly(),
+		LowDisk:     cmd.LowDisk,
+		FewReplicas: cmd.FewReplicas,
+		Full:        a.Grows && s.memory().FullForClients(0),
+		Draining:    s.drain.InUse(),
+	}
+	if facts.None() {
+		return shortage.Verdict{}
+	}
+	state := shortage.State{Memory: *s.memory(), Now: s.now(), DB: &s.space.DBs[cmd.DB], Programs: s.loadedPrograms()}
+	verdict := shortage.Check(facts, &state, cmd, &a.Admission)
+	s.work += verdict.Work
+	return verdict
+}
+
+// refuseOrDefer returns the error for a command that must not run now, or "". It notes one that must wait for the end of the command.
+func (s *Store) refuseOrDefer(cmd *Command, a *admission) string {
+	verdict := s.checkShortage(cmd, a)
+	a.deferredRefusal = verdict.Deferred
+	return verdict.Refusal
+}
+
+func (s *Store) loadedPrograms() shortage.Programs {
+	return shortage.Programs{Set: s.programs, Pause: s.pausing.pause, PauseInterval: s.pausing.interval}
 }

@@ -14,6 +14,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 )
@@ -31,7 +32,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	defer s.values.Resume(outer)
 	s.space.Slot = slot
 	s.space.Effects = 0
-	s.lowDisk.logged += framingBytes
+	s.lowDisk.RecordSlot()
 	s.drawnInBatch = 0
 	s.stats.culprits.applied = 0
 	s.stall.work = 0
@@ -45,7 +46,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	}
 	s.indexLimits.unknown = !s.indexLimits.logged && s.has(release.BoundedIndexes)
 	if s.indexLimits.logged && s.has(release.DrainingWorkers) { // only then do all members have the same limit
-		s.drain.follow(s.Memory(), s.overfull())
+		s.drain.Follow(s.memory())
 	}
 	s.reap(reapPerBatch)
 	if s.feed.On() {
@@ -71,7 +72,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	defer s.observers.waiters.catchEntries(s)
 	s.caches.reads.forget()
 	s.stats.culprits.applied++
-	s.lowDisk.logged += int64(len(command))
+	s.lowDisk.RecordCommand(len(command))
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
 		return dst
@@ -203,9 +204,9 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 	if s.pausing.ruined {
 		return c.Out, true
 	}
-	refused := cmd.LowDisk && refusedForDisk(c.Out[len(dst):])
+	refused := cmd.LowDisk && shortage.RefusedForDisk(c.Out[len(dst):])
 	if refused {
-		s.lowDisk.inVain += int64(cmd.Size()) + framingBytes
+		s.lowDisk.RecordInVain(int64(cmd.Size()))
 	}
 	if added := s.space.Expires + s.space.DatesSet - expires; added > reapPerCommand {
 		s.reapMany(added)
@@ -278,10 +279,10 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	} else {
 		s.run(c, a)
 	}
-	if a.deferredRefusal != "" && !s.budget.Overdrawn() && !foundPresent(c.Out[before:]) {
+	if a.deferredRefusal != "" && !s.budget.Overdrawn() && !shortage.FoundPresent(c.Out[before:]) {
 		s.budget.Abandon(a.deferredRefusal)
 	}
-	if s.indexes.Grown() && !a.Grows && s.indexLimits.group == nil && c.Going() && s.overfull() { // such as MOVE into a database with an index
+	if s.indexes.Grown() && !a.Grows && s.indexLimits.group == nil && c.Going() && s.memory().Overfull() { // such as MOVE into a database with an index
 		s.budget.Abandon(OutOfMemory)
 	}
 	if a.read.exceeded(len(c.Out)-before) && c.Going() {

@@ -170,10 +170,10 @@ var inspectionSpec Spec
 //
 // A stream on disk may wait. Its first attempt follows at once, and has the reply of an ordinary execution unless it finds nothing.
 func (s *Store) mayWait(w *Waiter) (may bool) {
-	if w.Write && (w.Command.FewReplicas || s.replicaOf.ReadOnly()) || w.Grows && s.lacksMemoryFor(w.spec, w.Command.Args, nil) {
+	if w.Write && (w.Command.FewReplicas || s.replicaOf.ReadOnly()) || w.Grows && s.memory().LacksFor(w.spec, w.Command.Args, nil) {
 		return false
 	}
-	if s.pausesWorker(w.spec, w.Command.Args) {
+	if s.drain.InUse() && s.memory().PausesWorker(w.spec, w.Command.Args) {
 		return false
 	}
 	err := s.inspect(w.Command.DB, func(c *command.Call) {

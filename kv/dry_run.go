@@ -8,6 +8,7 @@ import (
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/work"
 )
 
@@ -121,7 +122,7 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 		c.NeedLog()
 		return
 	}
-	if t.endsBeforeChange(a.Spec) || loadsProgram(a.Spec) {
+	if t.endsBeforeChange(a.Spec) || shortage.LoadsProgram(a.Spec) {
 		c.Trial = true
 		c.NowIsBound = false // no such reply shows the time, and a poll that is idle at a later time is idle now
 	}
@@ -147,9 +148,12 @@ func (s *Store) admitDry(c *command.Call, cmd *Command, a *admission) (effect dr
 		return dryUnknown, true
 	case (purpose == forEffect || cmd.LowDisk || s.trial.refusals.on && a.MayGrow) && a.isUndoable():
 		return dryUnchanged, s.refuseOrDefer(cmd, a) == ""
-	case a.refusal(s.shortages(cmd, a)) != "":
+	}
+	verdict := s.checkShortage(cmd, a)
+	switch {
+	case verdict.Refuses():
 		return dryUnchanged, false
-	case loadsProgram(a.Spec) && s.Sharded(): // it renews the script at groups that have dropped it
+	case shortage.LoadsProgram(a.Spec) && s.Sharded(): // it renews the script at groups that have dropped it
 		return dryUnknown, false
 	}
 	return dryUnknown, isOftenIdle(c, a.Spec, c.Args)
@@ -185,7 +189,7 @@ func (s *Store) dryEffect(c *command.Call) dryEffect {
 		return dryChanges
 	case c.MustRetry:
 		return dryUnknown
-	case c.Budget.Refusal == errLowDisk:
+	case c.Budget.Refusal == shortage.ErrLowDisk:
 		return dryRefused
 	case c.Budget.Overdrawn():
 		return dryUnknown
@@ -198,7 +202,7 @@ func (s *Store) effectAtEnd(b *work.Budget) dryEffect {
 	switch {
 	case b.Missing() != nil:
 		return dryLacksValue
-	case b.Refusal == errLowDisk:
+	case b.Refusal == shortage.ErrLowDisk:
 		return dryRefused
 	case b.Overdrawn():
 		return dryUnknown
@@ -212,7 +216,7 @@ func (s *Store) effectAtEnd(b *work.Budget) dryEffect {
 func (s *Store) hasEffects() bool { return s.publisher.pending != nil || s.space.Journal.Len() > 0 }
 
 // lacksReply reports whether a run has been ended, and only the log can tell its reply. The refusal of a low disk is final.
-func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != errLowDisk }
+func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != shortage.ErrLowDisk }
 
 // lacksValue reports whether a command has ended for a value that nobody can read. A trial then fails like any read.
 func lacksValue(b *work.Budget) bool {

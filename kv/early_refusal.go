@@ -1,5 +1,7 @@
 package kv
 
+import "diskv/kv/internal/shortage"
+
 // Producers keep trying when a queue has filled the memory. If only the log could refuse them, each attempt would take its whole size
 // in the log and in the archive. So a trial (dry_run.go) may give that refusal too, if the next slot would:
 //
@@ -28,7 +30,7 @@ func (s *Store) AllowRefusals(allowed bool, nextLimit int64) {
 
 // RefusesGrowth reports whether the memory is full, and no eviction will change that.
 func (s *Store) RefusesGrowth() bool {
-	return s.fullForClients(0) && !s.CanEvict()
+	return s.memory().FullForClients(0) && !s.CanEvict()
 }
 
 // staysFull reports whether the next batch would find the memory as full as it is now, unless a key expires until then.
@@ -52,7 +54,7 @@ func (s *Store) tryForRefusal(dst []byte, now int64, a *admission) dryRun {
 		return dryRun{reply: dst, retry: true}
 	}
 	reserve := s.drain
-	s.drain.follow(s.Memory(), s.overfull())
+	s.drain.Follow(s.memory())
 	r.on = true
 	result := s.runDry(dst, now, a, forReply)
 	*r = earlyRefusals{allowed: r.allowed, nextLimit: r.nextLimit}
@@ -69,10 +71,10 @@ func (r *earlyRefusals) take(refusal string) bool {
 
 // refusalBeforeRun returns the error with which the log would refuse a write without running it, or "".
 func (s *Store) refusalBeforeRun(cmd *Command, a *admission) string {
-	if !s.trial.refusals.on || s.mayFindPresent(a) {
+	if !s.trial.refusals.on || shortage.MayFindPresent(s.level, a.Spec) {
 		return ""
 	}
-	return a.refusal(s.shortages(cmd, a))
+	return s.checkShortage(cmd, a).Refusal
 }
 
 // needsLogForTime reports whether a trial has read the clock, and has ended with another reply than a refusal.

@@ -29,9 +29,9 @@ func storeOf(c *command.Call) *Store { return c.Env.(*storeEnv).store() }
 func (e *storeEnv) store() *Store { return (*Store)(e) }
 
 func (e *storeEnv) Memory() int64            { return e.store().Memory() }
-func (e *storeEnv) Full(reserve int64) bool  { return e.store().fullForClients(reserve) }
-func (e *storeEnv) Overfull() bool           { return e.store().overfull() }
-func (e *storeEnv) BeyondDrainReserve() bool { return e.store().beyondDrainReserve() }
+func (e *storeEnv) Full(reserve int64) bool  { return e.store().memory().FullForClients(reserve) }
+func (e *storeEnv) Overfull() bool           { return e.store().memory().Overfull() }
+func (e *storeEnv) BeyondDrainReserve() bool { return e.store().memory().BeyondDrainReserve() }
 func (e *storeEnv) Sharded() bool            { return e.store().Sharded() }
 func (e *storeEnv) Served() []byte           { return e.shards.ServedBitmap() }
 func (e *storeEnv) WallOffset() int64        { return e.wallOffset }

@@ -71,7 +71,7 @@ func (s *Store) CanEvict() bool {
 // command can add much. So the store sends the rest of a pipeline back, and that returns behind an eviction.
 // The rule belongs to the log format.
 func (s *Store) outrunsEviction() bool {
-	return s.LeaderEvicts() && s.free(0) < min(s.memoryLimit/evictionReserve, minExcess)/2
+	return s.LeaderEvicts() && s.memory().OutrunsEviction()
 }
 
 // excess returns the bytes by which the state reaches into the headroom below a limit.

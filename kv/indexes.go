@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
+	"diskv/kv/internal/shortage"
 	"diskv/shard"
 )
 
@@ -98,13 +99,13 @@ func (e *storeEnv) IndexLimits() search.Limits {
 	if s.indexLimits.unknown {
 		return l
 	}
-	l.Free = s.free(0)
-	l.Reserve = s.free(s.growthReserve())
+	l.Free = s.memory().Free(0)
+	l.Reserve = s.memory().FreeForGrowth()
 	l.Evicting = s.LeaderEvicts()
 	if limit := s.capacity(); l.Evicting && limit > 0 { // a busy cache stays near its limit, and must not starve the scan
-		l.Free = limit - s.Memory() + min(limit/headroomShare, minExcess)
+		l.Free = limit - s.Memory() + min(limit/headroomShare, shortage.MinExcess)
 	}
-	l.Document = int(documentMemory + cmp.Or(s.memoryLimit, unlimitedMemory)/documentShare)
+	l.Document = int(documentMemory + cmp.Or(s.memoryLimit, shortage.Unlimited)/documentShare)
 	if s.workingMemory > 0 {
 		l.Document = min(l.Document, int(s.workingMemory))
 	}

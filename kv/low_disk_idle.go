@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/shortage"
 )
 
 // A producer that retries the pipeline LREM, RPUSH on MISCONF sends removals that remove nothing. If the log took them, they would use
@@ -12,7 +13,7 @@ import (
 //
 //  1. It runs each write on its own state, and undoes it. One that has an effect goes to the log, with the others of its pipeline.
 //  2. An idle one gets a trial, which is a linearizable query with the stamp [Command.LowDisk]. A change is undone, and ends it.
-//  3. Some idle writes need the log all the same, such as an operation of a session. They are in vain, which low_disk.go bounds.
+//  3. Some idle writes need the log all the same, such as an operation of a session. They are in vain, which [shortage.Disk] bounds.
 //
 // Only changes of keys are undone outside the log. Any other write passes, such as FT.DROPINDEX, unless it loads a program again.
 
@@ -63,7 +64,7 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 			return
 		}
 		if effect := s.idleEffect(cmd, a, now); effect == dryUnchanged {
-			refusal = s.lowDisk.admitInVain(int64(len(encoded)))
+			refusal = s.lowDisk.AdmitInVain(int64(len(encoded)))
 		}
 	})
 	return refusal
@@ -71,10 +72,13 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 
 // idleEffect runs the decoded write dry if it may be idle. Any other one counts as a change.
 func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
-	switch {
-	case !s.isJudgedAsIdle(cmd, a):
+	if !s.isJudgedAsIdle(cmd, a) {
 		return dryChanges
-	case s.reloads(a.Spec, cmd.Args):
+	}
+	reloads, cost := s.loadedPrograms().Reloads(s.level, a.Spec, cmd.Args)
+	s.work += cost
+	switch {
+	case reloads:
 		return dryUnchanged
 	case !a.isUndoable():
 		return dryChanges
@@ -87,5 +91,6 @@ func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
 	if !a.Write || cmd.Purpose != 0 || s.replicaOf.Withholds(&a.Admission) {
 		return false
 	}
-	return !s.shortages(cmd, a).lowDisk || s.mayFindPresent(a)
+	verdict := s.checkShortage(cmd, a)
+	return !verdict.LacksDisk || shortage.MayFindPresent(s.level, a.Spec)
 }

@@ -3,13 +3,13 @@ package kv
 import (
 	"cmp"
 	"iter"
-	"math"
 
 	"diskv/internal/data/piece"
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/shortage"
 )
 
 // Whether a write is refused for lack of memory must not depend on the heap of one process, or members would
@@ -40,42 +40,32 @@ func (s *Store) LimitMemory(bytes int64) {
 // The log carries the bound with each batch. It counts from feature level 0.2 on.
 func (s *Store) LimitWorkingMemory(bytes int64) { s.workingMemory = bytes }
 
-// full reports whether the state exceeds its limit by more than a reserve, in
-// bytes.
-func (s *Store) full(reserve int64) bool { return s.free(reserve) < 0 }
-
-// fullForClients is like [Store.full] for the writes of clients. A cache cannot evict the keys of a moving shard, so it keeps
-// its reserve until they have left or arrived.
-func (s *Store) fullForClients(reserve int64) bool {
-	if s.shards.MovingKeys() > 0 && s.has(release.MovingVictims) && s.setup.settings.Policy != command.NoEviction && !s.LeaderEvicts() {
-		reserve += max(s.limit()/evictionReserve, minEvictionReserve)
-	}
-	return s.full(reserve)
+// memory returns the present size of the state and its limits. The compiler inlines it, so the result stays on the stack.
+func (s *Store) memory() *shortage.Memory {
+	var m shortage.Memory
+	s.measure(&m)
+	return &m
 }
 
-// unlimitedMemory is the free memory of a store without a limit.
-const unlimitedMemory = math.MaxInt64 / 2
-
-// free returns the bytes that are left of the limit and a reserve. It is negative beyond them.
-func (s *Store) free(reserve int64) int64 {
-	limit := s.limit()
-	if s.LeaderEvicts() {
-		limit, reserve = s.memoryLimit, max(reserve, s.memoryLimit/evictionReserve, minEvictionReserve)
+// measure fills the zero m. It skips the sizes that no limit needs.
+func (s *Store) measure(m *shortage.Memory) {
+	m.Level = s.level
+	m.Limit = s.limit()
+	if m.Limit == 0 {
+		return
 	}
-	if s.has(release.RoomForData) {
-		reserve = min(reserve, max(s.memoryLimit/excessShare, minExcess))
+	m.BatchLimit = s.memoryLimit
+	m.Used = s.Memory()
+	m.Drain = s.drain
+	m.LeaderEvicts = s.LeaderEvicts()
+	m.CacheMoves = s.setup.settings.Policy != command.NoEviction && s.shards.MovingKeys() > 0
+	if !s.IgnoresCap() {
+		m.Cap = s.MemoryCap()
 	}
-	if limit <= 0 {
-		return unlimitedMemory
+	if s.setup.settings.ValuesOnDisk != 0 {
+		m.ValuesOnDisk = true
+		m.Resident = m.Used - s.values.Spared()
 	}
-	if s.setup.settings.ValuesOnDisk == 0 {
-		return limit + reserve - s.Memory()
-	}
-	left := cmp.Or(s.memoryLimit, unlimitedMemory) - s.resident()
-	if own := s.MemoryCap(); own != 0 && !s.LeaderEvicts() && !s.IgnoresCap() {
-		left = min(left, own-s.Memory())
-	}
-	return left + reserve
 }
 
 // resident returns the part of [Store.Memory] that counts toward the room of the members. With values-on-disk only
@@ -94,14 +84,6 @@ func (s *Store) capacity() int64 {
 	return room
 }
 
-// From [release.RoomForData] on, little memory is left above the room of the members. So no reserve exceeds this
-// share of the limit, or else these bytes. The numbers belong to the log format.
-const excessShare, minExcess = 16, 32 << 20
-
-// The reserve above the room of the members takes the writes that precede their evictions in the log. The
-// numbers belong to the log format.
-const evictionReserve, minEvictionReserve = 4, 1 << 20
-
 // LeaderEvicts reports whether the state leaves maxmemory to the evictions of its leader. The limit of a
 // batch is then the room of the members.
 func (s *Store) LeaderEvicts() bool { return s.has(release.LoggedVictims) && s.CanEvict() }
@@ -113,12 +95,6 @@ func (s *Store) limit() int64 {
 	}
 	return s.memoryLimit
 }
-
-// overfull reports whether the state has also used up the reserve for the growth that Redis
-// allows above its limit.
-func (s *Store) overfull() bool { return s.full(s.growthReserve()) }
-
-func (s *Store) growthReserve() int64 { return max(s.limit()/scriptReserve, minScriptReserve) }
 
 // Defragment moves keys and values together in memory, so that values of other sizes can use the gaps between them. It
 // counts them first, and then asks pays with the bytes that it could free. The state stays the same, and commands may run between the steps.

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/shortage"
 	"diskv/shard"
 )
 
@@ -203,7 +204,7 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	p.transaction = a.Transaction
 	p.Command.DB, p.Command.Args = db, args
 	p.Write, p.Grows, p.Level, p.Values = a.Write, a.Grows || a.MayGrow, max(p.Level, a.Level()), a.Values
-	p.mayNeedNoSpace = a.MayGrow && !a.Grows || loadsProgram(a.Spec)
+	p.mayNeedNoSpace = a.MayGrow && !a.Grows || shortage.LoadsProgram(a.Spec)
 	p.Keyed = a.Keyed
 	p.Shard = a.Shard
 	p.Crossed = a.Crossed

@@ -85,7 +85,7 @@ func (w *sweep) victims() []candidate {
 
 // evictAtLimit makes room for a growing command.
 func (s *Store) evictAtLimit() {
-	if s.has(release.LoggedVictims) || !s.CanEvict() || !s.full(0) {
+	if s.has(release.LoggedVictims) || !s.CanEvict() || !s.memory().Full(0) {
 		return
 	}
 	chance := rand.New(rand.NewPCG(s.space.Slot, uint64(s.space.Bytes)))
@@ -93,7 +93,7 @@ func (s *Store) evictAtLimit() {
 	for n := chance.IntN(s.space.Keys); n >= 0; n -= s.space.DBs[w.db].Keys {
 		w.db++
 	}
-	for pools, size := 0, 0; pools < maxPools && size < maxVictimKeys && s.CanEvict() && s.full(0); pools++ {
+	for pools, size := 0, 0; pools < maxPools && size < maxVictimKeys && s.CanEvict() && s.memory().Full(0); pools++ {
 		for _, v := range w.victims() {
 			if s.excess(s.memoryLimit) > 0 {
 				s.evict(v.db, v.Key())

@@ -23,9 +23,7 @@ import (
 // store, executes the commands of a source, and holds its full copy in a second store.
 
 const (
-	errReadOnly       = "READONLY You can't write against a read only replica."
-	errReadOnlyScript = "READONLY Can not run script with write flag on readonly replica"
-	errLoading        = "LOADING Redis is loading the dataset in memory"
+	errLoading = "LOADING Redis is loading the dataset in memory"
 )
 
 // Feed returns the backlog of the feed, or nil while the feed is off. Each new feed has a new
@@ -153,7 +151,7 @@ func (s *Store) staged() *Store {
 // linkHost is the [replication.Host] of a store.
 type linkHost struct{ store *Store }
 
-func (h linkHost) Full(reserve int64) bool  { return h.store.full(reserve) }
+func (h linkHost) Full(reserve int64) bool  { return h.store.memory().Full(reserve) }
 func (h linkHost) Live() replication.Target { return &sourceTarget{h.store, h.store.work} }
 
 func (h linkHost) NewCopy() replication.Copy {

@@ -12,16 +12,9 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
+	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/work"
 	"diskv/shard"
-)
-
-// Limits of scripts. They belong to the log format.
-const (
-	// scriptReserve is the divisor of the memory limit that gives a reserve above it.
-	// Scripts may fill the reserve where Redis ignores the limit.
-	scriptReserve    = 8
-	minScriptReserve = 4 << 20 // bytes
 )
 
 // scripting holds the means of this process to run scripts. It is no part of the state.
@@ -87,27 +80,27 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	scripts := &storeOf(c).scripting
 	h := &scripts.host
 	defer func() { *h = scriptHost{} }()
-	*h = scriptHost{
-		outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.Shard,
-		full: c.Env.Full(0), overfull: c.Env.Overfull(), bytesBefore: c.Space.Bytes,
-	}
+	*h = scriptHost{outer: c, inner: *c, flags: flags, keyed: len(keys) > 0, shard: c.Shard}
+	h.account.Begin(shortage.ScriptFacts{
+		Level: c.Level, Now: c.Log, Args: c.Args[3:],
+		ReadOnly: refusesWrites(c), LowDisk: c.LowDisk, FewReplicas: c.FewReplicas,
+		Full: c.Env.Full(0), Overfull: c.Env.Overfull(), AllowsOOM: flags&script.AllowOOM != 0,
+		Space: c.Space, Budget: c.Budget, Memory: c.Env,
+	})
 	h.inner.InScript = true
 	h.screens = storeOf(c).trial.running || scripts.observe != nil && c.Spec.IsWrite()
 	defer h.endScreening(c.Budget.Used())
 	if flags&script.NoCluster != 0 && !c.Env.Sharded() {
 		recordForCluster(c, noClusterFlag, func() [][]byte { return c.Args[1:2] })
 	}
+	refusal := h.account.CheckStart()
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
 	case flags&script.NoCluster != 0 && c.Env.Sharded():
 		c.Fail("ERR Can not run script on cluster, 'no-cluster' flag is set.")
 	case writes && !c.Spec.IsWrite():
 		c.Fail("ERR Can not execute a script with write flag using *_ro command.")
-	case writes && refusesWrites(c):
-		h.refuse(errReadOnlyScript)
-	case writes && c.FewReplicas:
-		h.refuse(errNoReplicas)
-	case writes && h.full && flags&script.AllowOOM == 0:
-		h.refuse(OutOfMemory)
+	case writes && refusal != "":
+		h.refuse(refusal)
 	default:
 		scripts.runTime = 0
 		storeOf(c).caches.scans.BeginScript()
@@ -144,14 +137,17 @@ func (h *scriptHost) end(out []byte, err error) {
 	if err == nil && !c.Has(release.CommandTimeLimit) && size > c.MaxValue+replySlack {
 		err = fmt.Errorf("the reply of the script has %d bytes, more than max-value-bytes", size)
 	}
-	switch {
-	case c.Budget.Overdrawn() && c.Has(release.CommandTimeLimit): // the store names the limit
-	case err != nil:
+	if c.Budget.Overdrawn() && c.Has(release.CommandTimeLimit) {
+		return // the store names the limit
+	}
+	if err != nil {
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
-	case h.failsForDisk(out[len(c.Out):]):
-		c.Budget.Abandon(errLowDisk)
-	case h.failsForMemory():
-		c.Budget.Abandon(OutOfMemory)
+		return
+	}
+	refusal := h.account.CheckEnd(out[len(c.Out):])
+	switch {
+	case refusal != "":
+		c.Budget.Abandon(refusal)
 	case c.FromSource && failedAtSourceToo(c, errorText(out[len(c.Out):])):
 		c.OK()
 	default:
@@ -172,15 +168,8 @@ type scriptHost struct {
 	inner command.Call // has its own selected database
 	flags script.Flags
 
-	// The memory at the start decides, so that a script does not stop halfway.
-	full, overfull bool
-	read, wrote    bool
-
-	// These decide on a low disk, and on the reserve for workers.
-	changed     bool  // a write has had an effect, unlike DEL of an absent key
-	added       bool  // a command has run that may grow the keys, and is no move
-	renewing    bool  // the present command is a renewal in a shortage
-	bytesBefore int64 // of the keys, at the start
+	account shortage.Script
+	read    bool // the script has read a key
 
 	keyed bool // the script has declared or used a key, of shard
 	shard shard.ID
@@ -216,8 +205,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	if s.scripting.trace != nil {
 		h.traceCommand(args)
 	}
-	h.wrote = h.wrote || a.Write
-	h.added = h.added || a.Grows && a.Spec.Flags&command.Moves == 0 && !h.renewing
+	h.account.Record(&a.Admission)
 	if a.Spec.Flags&ReadOnly != 0 && s.observers.wantsReads() {
 		h.reportRead(a.Spec.Keys(args))
 	}
@@ -232,8 +220,10 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	changes := s.space.Journal.Changes
 	counting.run(&h.inner, a.Spec, counting.now())
 	changed := a.Write && s.space.Journal.Changes > changes
-	h.changed = h.changed || changed
-	if h.changed && s.trial.running && s.trial.purpose != forRefusal {
+	if changed {
+		h.account.RecordChange()
+	}
+	if h.account.Changed() && s.trial.running && s.trial.purpose != forRefusal {
 		h.needLog()
 	}
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
@@ -327,7 +317,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	if refusal != "" {
 		return a, refusal
 	}
-	refusal = a.refusal(h.shortagesOf(spec, args))
+	refusal = h.account.Check(h.inner.DB, &a.Admission, args)
 	switch {
 	case a.Write && (h.flags&script.NoWrites != 0 || !h.outer.Spec.IsWrite()):
 		refusal = "ERR Write commands are not allowed from read-only scripts."

@@ -100,7 +100,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	if !held && len(reply) > MaxSessionReply && (!s.keepsLargeReply(cmd, a) || len(reply) > min(cmd.ValueLimit()+2*MaxKey, session.MaxPoppedReply)) {
 		reply = nil
 	}
-	if cmd.Owner == OwnedByProxy && !a.Write && !held && len(reply) > session.SmallReply && s.full(0) { // it would take the reserve for workers
+	if cmd.Owner == OwnedByProxy && !a.Write && !held && len(reply) > session.SmallReply && s.memory().Full(0) { // it would take the reserve for workers
 		reply = nil
 	}
 	s.work += int64(len(reply))

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"diskv/internal/state/sizing"
+	"diskv/kv/internal/shortage"
 	"diskv/shard"
 )
 
@@ -72,19 +73,19 @@ func (s *Store) NewGroupIntake() ShardIntake {
 func (s *Store) freeBy(room int64, formula func(limit, used int64) int64) ShardSize {
 	free := func(limit, used int64) int64 {
 		if limit <= 0 {
-			return unlimitedMemory
+			return shortage.Unlimited
 		}
 		return formula(limit, used)
 	}
 	if s.setup.settings.ValuesOnDisk == 0 {
-		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: unlimitedMemory}
+		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: shortage.Unlimited}
 	}
 	return ShardSize{Whole: free(s.MemoryCap(), s.Memory()), Resident: free(room, s.resident())}
 }
 
 // freeInCache returns the size of a batch for which a cache can make room.
 func (s *Store) freeInCache(limit, used int64) int64 {
-	const excess = minEvictionReserve / 2 // a full cache is a little above its limit, and so may its only shard be
+	const excess = shortage.MinEvictionReserve / 2 // a full cache is a little above its limit, and so may its only shard be
 	switch {
 	case s.mayEvictAll():
 		return limit + excess

@@ -73,7 +73,7 @@ func (s *Store) applyMigration(encoded []byte) (refusal string) {
 		return s.mergeSetup(c.Payload)
 	default:
 		var cost int64
-		refusal, cost = s.shards.Apply(c, sharding.Facts{Level: s.level, LogTime: s.logTime, Full: s.full(s.limit() / arrivalReserve)})
+		refusal, cost = s.shards.Apply(c, sharding.Facts{Level: s.level, LogTime: s.logTime, Full: s.memory().Full(s.limit() / arrivalReserve)})
 		s.work += cost
 	}
 	if before == 0 && c.Founds() && s.shards.ConfigNum() == 1 && s.shards.Config().Held(s.shards.Group()) > 0 {

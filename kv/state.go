@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/setup"
+	"diskv/kv/internal/shortage"
 )
 
 // state has the parts of the replicated state that an assignment copies. None of them changes memory in
@@ -23,7 +24,7 @@ type state struct {
 	stall     stall
 	penalties program.Penalties // of logged scripts
 	scripts   scriptState
-	drain     drainReserve
+	drain     shortage.DrainReserve
 	programs  *program.Set
 	origins   origin.Table
 }
@@ -76,8 +77,8 @@ func init() {
 		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.scripts.read(in, count) },
 	}, {
 		kinds: []byte{image.DrainReserve}, since: release.DrainingWorkers,
-		write: func(m *Image, w *image.Writer) { m.drain.write(w) },
-		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.drain.read(in, count) },
+		write: func(m *Image, w *image.Writer) { m.drain.Write(w) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.drain.Read(in, count) },
 	}, {
 		kinds: []byte{image.Source, image.Switchover, image.Staged}, since: release.ReplicaOf,
 		bytes: func(s *Store) int64 { return s.replicaOf.Bytes() },

@@ -13,6 +13,7 @@ import (
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -70,7 +71,7 @@ type Store struct {
 	pausing   pausing
 	attempt   attempt
 	trial     trial
-	lowDisk   lowDiskWatch
+	lowDisk   shortage.Disk
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
 

@@ -51,6 +51,10 @@ var arrows = map[string][]string{
 		"kv/internal/search", "kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace",
 		"kv/internal/work", "shard", "kv/internal/geo", "internal/state",
 	},
+	"kv/internal/shortage": {
+		"kv/internal/command", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request", "kv/internal/work",
+		"shard", "internal/state",
+	},
 	"kv/internal/replication": {
 		"kv/internal/command", "kv/internal/effect", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request",
 		"kv/internal/search", "kv/internal/types", "kv/internal/work", "shard", "internal/state",

@@ -1,9 +1,9 @@
-package kv
+package shortage
 
 import (
 	"slices"
 
-	"diskv/internal/release"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -15,14 +15,14 @@ import (
 // maxRenewed is the size of the longest value of a renewal. It belongs to the log format.
 const maxRenewed = 1 << 10
 
-var deadlineOptions = []string{"ex", "px", "exat", "pxat"}
+var deadlineOptions = []string{"EX", "PX", "EXAT", "PXAT"}
 
 // renewedValue returns the value of a command that has the form of a renewal.
-func renewedValue(spec *Spec, args [][]byte) (value []byte, ok bool) {
+func renewedValue(spec *command.Spec, args [][]byte) (value []byte, ok bool) {
 	const mostArgs = 8
 	has := func(names ...string) bool {
 		return slices.ContainsFunc(args[3:], func(arg []byte) bool {
-			return slices.Contains(names, lowerName(arg))
+			return slices.ContainsFunc(names, func(name string) bool { return command.Is(arg, name) })
 		})
 	}
 	switch {
@@ -30,7 +30,7 @@ func renewedValue(spec *Spec, args [][]byte) (value []byte, ok bool) {
 		return nil, false
 	case spec.Name == "setex" || spec.Name == "psetex":
 		value = args[3]
-	case spec.Name == "set" && has(deadlineOptions...) && !has("nx"):
+	case spec.Name == "set" && has(deadlineOptions...) && !has("NX"):
 		value = args[2]
 	default:
 		return nil, false
@@ -38,21 +38,18 @@ func renewedValue(spec *Spec, args [][]byte) (value []byte, ok bool) {
 	return value, len(value) <= maxRenewed
 }
 
-// mayRenew reports whether only the state can tell if a command is growth or a renewal.
-func (p *Prepared) mayRenew() bool {
-	if p.spec == nil {
-		return false
-	}
-	_, ok := renewedValue(p.spec, p.Command.Args)
+// MayRenew reports whether only the state can tell if a command is growth or a renewal.
+func MayRenew(spec *command.Spec, args [][]byte) bool {
+	_, ok := renewedValue(spec, args)
 	return ok
 }
 
-// renews reports whether a command in a database is a renewal.
-func (s *Store) renews(db *keyspace.Database, spec *Spec, args [][]byte) bool {
+// renews reports whether a command in a database is a renewal. now is the log time in ms.
+func renews(db *keyspace.Database, now int64, spec *command.Spec, args [][]byte) bool {
 	value, ok := renewedValue(spec, args)
-	if !ok || !s.has(release.DrainingWorkers) {
+	if !ok {
 		return false
 	}
 	old, present := db.Get(shard.Of(args[1]), args[1])
-	return present && old.Kind() == TypeString && old.Expiry() > s.now() && len(value) <= old.ValueLen()
+	return present && old.Kind() == keyspace.TypeString && old.Expiry() > now && len(value) <= old.ValueLen()
 }

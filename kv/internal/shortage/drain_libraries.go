@@ -1,32 +1,34 @@
-package kv
+package shortage
 
 import (
 	"bytes"
 	"slices"
 	"strconv"
+
+	"diskv/kv/internal/command"
 )
 
 // Sidekiq and Celery move a job in two steps, a pop and a push. A shortage that refuses only the push loses the job. Only the names of
 // the keys and the fields of the job tell that push from a producer's. They belong to the log format.
 
 // isFirstStep reports whether a command is the pop of a worker of Sidekiq or Celery. Celery names a queue for each priority.
-func isFirstStep(spec *Spec, args [][]byte) bool {
+func isFirstStep(spec *command.Spec, args [][]byte) bool {
 	return spec.Name == "brpop" && slices.ContainsFunc(args[1:], func(key []byte) bool {
 		return isSidekiqQueue(key) || bytes.Contains(key, []byte("\x06\x16"))
 	})
 }
 
 // isSecondStep reports whether a command stores a job that a worker has taken, or that has come due.
-func isSecondStep(spec *Spec, args [][]byte) bool {
+func isSecondStep(spec *command.Spec, args [][]byte) bool {
 	return savesTakenJob(spec, args) || enqueuesDueJob(spec, args)
 }
 
-func savesTakenJob(spec *Spec, args [][]byte) bool {
+func savesTakenJob(spec *command.Spec, args [][]byte) bool {
 	return isCeleryBookkeeping(spec, args) || returnsCeleryTask(spec, args) || returnsSidekiqJob(spec, args)
 }
 
 // isCeleryBookkeeping reports whether a command is one with which a worker of Celery starts, or records a task that it has popped.
-func isCeleryBookkeeping(spec *Spec, args [][]byte) bool {
+func isCeleryBookkeeping(spec *command.Spec, args [][]byte) bool {
 	switch spec.Name {
 	case "hset":
 		return bytes.HasSuffix(args[1], []byte("unacked"))
@@ -41,7 +43,7 @@ func isCeleryBookkeeping(spec *Spec, args [][]byte) bool {
 }
 
 // returnsCeleryTask reports whether a command pushes a task for a retry, or one that its worker has not finished.
-func returnsCeleryTask(spec *Spec, args [][]byte) bool {
+func returnsCeleryTask(spec *command.Spec, args [][]byte) bool {
 	if spec.Name != "lpush" && spec.Name != "rpush" || len(args) != 3 {
 		return false
 	}
@@ -54,7 +56,7 @@ func returnsCeleryTask(spec *Spec, args [][]byte) bool {
 }
 
 // returnsSidekiqJob reports whether a command keeps a job that has failed, or that a shutdown has interrupted. Producers use LPUSH.
-func returnsSidekiqJob(spec *Spec, args [][]byte) bool {
+func returnsSidekiqJob(spec *command.Spec, args [][]byte) bool {
 	switch spec.Name {
 	case "rpush":
 		return isSidekiqQueue(args[1]) && job(args[2]).field("jid") != nil && job(args[2]).field("enqueued_at") != nil
@@ -66,7 +68,7 @@ func returnsSidekiqJob(spec *Spec, args [][]byte) bool {
 }
 
 // enqueuesDueJob reports whether a command moves a job of Sidekiq from the retries or the schedule into a queue.
-func enqueuesDueJob(spec *Spec, args [][]byte) bool {
+func enqueuesDueJob(spec *command.Spec, args [][]byte) bool {
 	if len(args) != 3 {
 		return false
 	}
@@ -82,7 +84,7 @@ func enqueuesDueJob(spec *Spec, args [][]byte) bool {
 func isSidekiqQueue(key []byte) bool { return bytes.Contains(key, []byte("queue:")) }
 
 // isBullMQStalledCheck reports whether a command of a script prepares BullMQ's search for the jobs of a dead worker. They would stay active without it.
-func isBullMQStalledCheck(spec *Spec, args [][]byte) bool {
+func isBullMQStalledCheck(spec *command.Spec, args [][]byte) bool {
 	return spec.Name == "set" && bytes.HasSuffix(args[1], []byte(":stalled-check")) || spec.Name == "sadd" && bytes.HasSuffix(args[1], []byte(":stalled"))
 }
 
