@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"diskv/internal/redis/acl"
-	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/internal/state/groupopt"
@@ -154,7 +154,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 		if audience.IsRefusal(dst[start:]) { // its member repeats it, so no later write may overtake it
 			s.pipeline.replies.full = true
 		}
-		if exceededLimit(dst[start:]) && s.has(release.BoundedLoggedReads) {
+		if verdict.EndsCount.HasReply(dst[start:]) && s.has(release.BoundedLoggedReads) {
 			s.pipeline.replies.full = true
 		}
 		if len(dst) > start && StillWaits(dst[start:]) {
@@ -286,14 +286,14 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		s.budget.Abandon(OutOfMemory)
 	}
 	if a.read.exceeded(len(c.Out)-before) && c.Going() {
-		s.budget.Abandon(relay.LongRead)
+		s.budget.Abandon(verdict.LongRead)
 	}
 	if a.hold.capacity.Lacks(len(c.Out)-before) && c.Going() {
 		a.hold.lacked = len(c.Out) - before
-		s.budget.Abandon(relay.CannotHold)
+		s.budget.Abandon(verdict.CannotHold)
 	}
 	if a.hold.capacity.Exceeds(len(c.Out)-before) && c.Going() && s.changesKeys() { // a script that only reads loses nothing
-		s.budget.Abandon(relay.TooLargeToHold)
+		s.budget.Abandon(verdict.TooLargeToHold)
 	}
 	if s.replicaOf.GuardsWayBack() && c.Logged {
 		s.feed.GuardWayBack(c, programs, s.programs)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
@@ -189,7 +190,7 @@ func (s *Store) dryEffect(c *command.Call) dryEffect {
 		return dryChanges
 	case c.MustRetry:
 		return dryUnknown
-	case c.Budget.Refusal == shortage.ErrLowDisk:
+	case c.Budget.Refusal == verdict.LowDisk:
 		return dryRefused
 	case c.Budget.Overdrawn():
 		return dryUnknown
@@ -202,7 +203,7 @@ func (s *Store) effectAtEnd(b *work.Budget) dryEffect {
 	switch {
 	case b.Missing() != nil:
 		return dryLacksValue
-	case b.Refusal == shortage.ErrLowDisk:
+	case b.Refusal == verdict.LowDisk:
 		return dryRefused
 	case b.Overdrawn():
 		return dryUnknown
@@ -216,7 +217,7 @@ func (s *Store) effectAtEnd(b *work.Budget) dryEffect {
 func (s *Store) hasEffects() bool { return s.publisher.pending != nil || s.space.Journal.Len() > 0 }
 
 // lacksReply reports whether a run has been ended, and only the log can tell its reply. The refusal of a low disk is final.
-func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != shortage.ErrLowDisk }
+func lacksReply(b *work.Budget) bool { return b.Overdrawn() && b.Refusal != verdict.LowDisk }
 
 // lacksValue reports whether a command has ended for a value that nobody can read. A trial then fails like any read.
 func lacksValue(b *work.Budget) bool {

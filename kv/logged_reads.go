@@ -1,11 +1,10 @@
 package kv
 
 import (
-	"bytes"
 	"slices"
 
-	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
@@ -67,7 +66,7 @@ func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
 	s.publisher.pending = nil
 	s.pipeline.replies.full = true
 	if cmd.Owner == OwnedByProxy {
-		return resp.AppendError(dst, relay.LongRead)
+		return resp.AppendError(dst, verdict.LongRead)
 	}
 	return append(dst, SentBack...)
 }
@@ -76,17 +75,6 @@ func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
 func (p *Prepared) MayBeLogged() bool {
 	rides, _ := p.MayRide()
 	return rides && p.spec.Flags&command.QueryOnly == 0 && !p.readsUnnamed()
-}
-
-// exceededLimit reports whether a command was undone for a limit that Redis does not have. A script or a transaction may have been
-// meant to read, so from level 0.7 no later write of its count may overtake its error.
-func exceededLimit(reply []byte) bool {
-	if len(reply) == 0 || reply[0] != byte(resp.KindError) {
-		return false
-	}
-	return slices.ContainsFunc([]string{"ERR not executed:", "OOM not executed:", relay.TooLargeToHold}, func(beginning string) bool {
-		return bytes.HasPrefix(reply[1:], []byte(beginning))
-	})
 }
 
 // readsUnnamed reports whether a read may need values that it does not name. No leader can refuse it for a lost one, which would

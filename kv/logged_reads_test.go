@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv"
@@ -84,7 +85,7 @@ func ofProxy(m *kvtest.Machine, first uint64, commands []kv.Command) []kv.Comman
 
 func TestTheReplyToAProxysReadIsHeldOrTheRestIsSentBack(t *testing.T) {
 	m := withVisitors(t, release.BoundedLoggedReads)
-	longRead := "-" + relay.LongRead + "\r\n"
+	longRead := "-" + verdict.LongRead + "\r\n"
 	replies := applyInOneSlot(m, ofProxy(m, 1, countedPipeline(t, 4<<20, "ZUNION 1 visitors", "DEL visitors")))
 	require.Equal(t, []string{longRead, kv.SentBack}, replies)
 

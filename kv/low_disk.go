@@ -3,6 +3,7 @@ package kv
 import (
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
@@ -91,10 +92,10 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 // refuseGrowth returns the error for the decoded write that needs more space, or "" if it may find its group or consumer present.
 func (s *Store) refuseGrowth(now int64, a *admission) string {
 	if !shortage.MayFindPresent(s.level, a.Spec) {
-		return shortage.ErrLowDisk
+		return verdict.LowDisk
 	}
 	if effect := s.foresee(now, a); effect == dryChanges {
-		return shortage.ErrLowDisk
+		return verdict.LowDisk
 	}
 	return ""
 }
@@ -107,11 +108,11 @@ func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
 	}
 	switch {
 	case effect == dryRefused:
-		return shortage.ErrLowDisk
+		return verdict.LowDisk
 	case effect == dryUnchanged:
 		return s.lowDisk.AdmitInVain(size)
 	case effect == dryUnknown && s.lowDisk.IsSpent():
-		return shortage.ErrInVain
+		return verdict.NoSpaceForIdleWrites
 	}
 	return ""
 }

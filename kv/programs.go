@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/redis/script"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -118,9 +119,9 @@ func storable(c *command.Call, source string, weight int) bool {
 	case !c.Has(release.LargePrograms):
 		return true
 	case weight > program.Heaviest:
-		c.Fail(fmt.Sprintf("ERR the program of %d bytes is too large to store; pass its data as arguments", len(source)))
+		c.Fail(fmt.Sprintf(verdict.TooLargeToStoreFormat, len(source)))
 	case c.Env.Sharded() && !program.Sharable(source, weight):
-		c.Fail(fmt.Sprintf("ERR the program of %d bytes is too large to copy to all groups; split it up, or use EVAL", len(source)))
+		c.Fail(fmt.Sprintf(verdict.TooLargeToCopyFormat, len(source)))
 	default:
 		return true
 	}

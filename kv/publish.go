@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
@@ -48,7 +49,7 @@ func (s *Store) Listen(listener func(Publication)) { s.publisher.listener = list
 func publish(c *command.Call) {
 	channel, payload, scope := c.Args[1], c.Args[2], ToCluster
 	if len(channel) > MaxKey {
-		c.Fail("ERR channel exceeds maximum allowed size (65536 bytes)")
+		c.Fail(verdict.ChannelTooLarge)
 		return
 	}
 	if !c.Fits(len(payload)) || c.Checking() {

@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 )
@@ -185,7 +186,7 @@ func TestAWriteWhoseReplyCannotBeHeldIsUndone(t *testing.T) {
 		first := m.do(once(session(1), 1, "q", "LPOP q"))
 		m.mustDo(once(session(2), 1, "q", "LPOP q"))
 		m.store = copyOf(t, m.store)
-		require.Equal(t, "-"+relay.CannotHold+"\r\n", m.do(once(session(3), 1, "q", pop)), pop)
+		require.Equal(t, "-"+verdict.CannotHold+"\r\n", m.do(once(session(3), 1, "q", pop)), pop)
 		m.mustDo(once(session(4), 1, "q", "LPOP q")) // a small job passes
 
 		receipts := fmt.Sprintf("%s:1 %s:1", session(2), session(9))
@@ -202,7 +203,7 @@ func TestAWriteWhoseReplyIsTooLargeToHoldIsUndone(t *testing.T) {
 	job := make([]byte, 17<<20)
 	m.doArgs(append(args(t, "RPUSH q"), job, job))
 	for i, pop := range []string{"BLMPOP 0 1 q LEFT COUNT 2", "LPOP q 2", "DISKV.EXEC q 0 2 LPOP q 2 LPOP q"} {
-		require.Equal(t, "-"+relay.TooLargeToHold+"\r\n", fmt.Sprintf("%.1000s", m.do(once(session(i+1), 1, "q", pop))), pop)
+		require.Equal(t, "-"+verdict.TooLargeToHold+"\r\n", fmt.Sprintf("%.1000s", m.do(once(session(i+1), 1, "q", pop))), pop)
 	}
 	require.Greater(t, len(m.do(once(session(4), 1, "q", `EVAL "return redis.call('LRANGE', 'q', 0, -1)" 0`))), 34<<20, "it changes nothing")
 }
@@ -231,7 +232,7 @@ func TestProxiesLeaveTheReserveToWorkers(t *testing.T) {
 	before := m.store.Memory()
 	for i := range 200 {
 		reply := m.do(once(session(i+1), 1, "q", "LMOVE q q LEFT RIGHT"))
-		require.Equal(t, i >= 9, reply == "-"+relay.CannotHold+"\r\n", i)
+		require.Equal(t, i >= 9, reply == "-"+verdict.CannotHold+"\r\n", i)
 		m.mustDo(once(session(i+1000), 1, "q", "LINDEX q 0"))
 	}
 	held, _ := m.store.HeldReplies()
@@ -250,7 +251,7 @@ func TestOnlyAbandonedRepliesGiveWay(t *testing.T) {
 	waits := func(d time.Duration, stuck bool) {
 		t.Helper()
 		m.now += int64(d)
-		require.Equal(t, "-"+relay.CannotHold+"\r\n", pop(3))
+		require.Equal(t, "-"+verdict.CannotHold+"\r\n", pop(3))
 		m.store = copyOf(t, m.store)
 		m.store.LimitMemory(1 << 20)
 		_, is := m.store.HeldReplies()

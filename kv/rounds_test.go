@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/shard"
@@ -91,7 +92,7 @@ func TestEachReplyOfARoundIsHeldInItsOwnClass(t *testing.T) {
 	large, short := do(0, 0, "GETEX {k}large"), do(0, 1, "GETEX {k}short")
 	require.Equal(t, large, do(0, 2, "GETEX {k}large"))
 	m.store = copyOf(t, m.store)
-	require.Equal(t, "-"+relay.CannotHold+"\r\n", do(0, 3, "GETDEL {k}large"))
+	require.Equal(t, "-"+verdict.CannotHold+"\r\n", do(0, 3, "GETDEL {k}large"))
 	require.Equal(t, short, do(0, 4, "GETEX {k}short"))
 	require.EqualValues(t, 2*len(large+short), m.heldReplies())
 
@@ -113,7 +114,7 @@ func TestAnAbandonedRoundGivesWayAndKeepsItsOutcomes(t *testing.T) {
 	}
 	for _, wait := range []time.Duration{time.Minute, 10 * time.Second} {
 		m.sleep(wait)
-		require.Equal(t, "-"+relay.CannotHold+"\r\n", do(3, 0, "GETEX {k}large"))
+		require.Equal(t, "-"+verdict.CannotHold+"\r\n", do(3, 0, "GETEX {k}large"))
 		m.store = copyOf(t, m.store)
 		m.mustDo(fmt.Sprintf("DISKV.REVOKE RENEW %s:%d", session(2), at(0, 5)))
 	}
@@ -134,7 +135,7 @@ func TestTheSmallRepliesOfAllRoundsAreBounded(t *testing.T) {
 	}
 	require.Greater(t, done, 150)
 	m.exactly(
-		once(session(9), at(0, 0), "n", "INCR n"), "-"+relay.CannotHold+"\r\n",
+		once(session(9), at(0, 0), "n", "INCR n"), "-"+verdict.CannotHold+"\r\n",
 		once(session(9), at(0, 0), "n", "DISKV.REVOKE"), ":0\r\n",
 		once(session(10), 1, "n", "INCR n"), ":2\r\n",
 		once(session(1), at(1, 0), "n", "INCR n"), ":3\r\n",
@@ -149,7 +150,7 @@ func TestTheLongestRoundFitsAnImage(t *testing.T) {
 	for place := range 2 {
 		require.Greater(t, len(do(place, "GETEX v")), 31<<20)
 	}
-	require.Equal(t, "-"+relay.LongRead+"\r\n", do(2, "DEL v"))
+	require.Equal(t, "-"+verdict.LongRead+"\r\n", do(2, "DEL v"))
 	m.store = copyOf(t, m.store)
 	require.Greater(t, len(do(1, "DISKV.REVOKE")), 31<<20)
 	m.exactly(once(session(1), at(1, 0), "v", "DEL v"), ":1\r\n")

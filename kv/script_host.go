@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/script"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
@@ -141,7 +142,7 @@ func (h *scriptHost) end(out []byte, err error) {
 		return // the store names the limit
 	}
 	if err != nil {
-		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, "ERR not executed: "+err.Error()+"; nothing has changed"))
+		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, fmt.Sprintf(verdict.ScriptAbortedFormat, err)))
 		return
 	}
 	refusal := h.account.CheckEnd(out[len(c.Out):])

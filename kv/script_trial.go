@@ -3,10 +3,10 @@ package kv
 import (
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
-	"diskv/kv/internal/shortage"
 )
 
 // Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
@@ -142,7 +142,7 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	}
 	refusedEarly := t.refusals.take(refusal)
 	switch {
-	case refusal == shortage.ErrLowDisk || refusedEarly: // the log would have the same stamp, or the same limit
+	case refusal == verdict.LowDisk || refusedEarly: // the log would have the same stamp, or the same limit
 		return true
 	case a.Write && (refusal != "" || !h.mayRunDry(a.Spec, args)): // the log has the present limits and stamps
 		return h.needLog()

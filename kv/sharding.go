@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"diskv/internal/quoted"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -129,7 +130,7 @@ func (s *Store) Obstacles() (obstacles []string) {
 	return obstacles
 }
 
-const errFlushInScript = "ERR shards of this group are moving, and their keys would survive a flush: repeat it when diskvctl status shows no move"
+const errFlushInScript = verdict.FlushInScript
 
 // OnAllKeys reports whether the command, or a part of the transaction, covers all keys of a group.
 func (p *Prepared) OnAllKeys() bool {

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/ordered"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -129,7 +130,7 @@ const (
 	// maxWaiterBytes bounds the time to handle one waiter. stepBytes bounds one step.
 	maxWaiterBytes, stepBytes = 4 << 20, 1 << 20
 
-	errWaitersFull = "OOM blocked clients take too much memory (--max-memory): wait for fewer keys"
+	errWaitersFull = verdict.WaitersFull
 )
 
 // Bytes returns the memory of the waiters.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/paxos"
@@ -22,7 +23,7 @@ const (
 )
 
 // replyTooLarge refuses an upload that would not fit into the smallest member.
-const replyTooLarge = "-OOM not executed: the command is too large for the member with the lowest --max-memory; raise it there\r\n"
+const replyTooLarge = "-" + verdict.UploadExceedsMemory + "\r\n"
 
 // Numbers reports whether the members of the group number their commands. Otherwise only a
 // leader takes requests, and a change of the leader can leave their outcome unknown.

@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/cold"
 	"diskv/internal/state/origin"
 	"diskv/paxos"
@@ -109,7 +111,7 @@ func (g *gate) refuseLost(m cold.Machine, p *proposals) (refused bool) {
 		}
 		refused = true
 		n -= p.holdBackRest(m, i)
-		reply := resp.AppendError(nil, "IOERR not executed: "+err.Error()+": SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup")
+		reply := resp.AppendError(nil, fmt.Sprintf(verdict.ValueLostFormat, err))
 		if removed := p.answerQueued(i, reply); removed {
 			i--
 			n--

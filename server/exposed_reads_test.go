@@ -11,14 +11,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
 )
 
-const keptUnread = "-" + settle.ErrUnread
+const keptUnread = "-" + verdict.Unread
 
 func TestAnArchiveGetsEachDocumentThatItDeletes(t *testing.T) {
 	t.Parallel()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 )
@@ -160,7 +160,7 @@ func TestTheGroupRemembersARefusalOnlyBeforeALoggedWrite(t *testing.T) {
 		require.False(t, r.remembers(1))
 
 		require.Regexp(t, "^-OOM ", r.round(false, "SET a 1"))
-		require.Equal(t, "-"+relay.LongRead, r.round(true, "DEL jobs"), "the refusal may not have reached the proxy")
+		require.Equal(t, "-"+verdict.LongRead, r.round(true, "DEL jobs"), "the refusal may not have reached the proxy")
 		require.Equal(t, "1", r.round(true, "DEL jobs"))
 	})
 }

@@ -12,6 +12,7 @@ package dispatch
 
 import (
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -175,7 +176,7 @@ func (d *Dispatcher) ScreenUpload() (refusal []byte) {
 	case !d.space.takesUploads():
 		return []byte(errUploadTooLarge)
 	case d.FewReplicas:
-		return resp.AppendError(nil, "NOREPLICAS Not enough good replicas to write.")
+		return resp.AppendError(nil, verdict.NoReplicas)
 	}
 	return nil
 }

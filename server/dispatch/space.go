@@ -3,6 +3,7 @@ package dispatch
 import (
 	"math"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/diskspace"
 	"diskv/kv"
 )
@@ -17,7 +18,7 @@ const deletionShare, maxForDeletions = 16, 16 << 20
 // in a row that leave them no more than these bytes.
 const patientWhileFull, crampedBytes = 5, 1 << 20
 
-const errUploadTooLarge = "-MISCONF not executed: the command is too large for the free space of a disk of the group; free some space, or split it up\r\n"
+const errUploadTooLarge = "-" + verdict.UploadExceedsDisk + "\r\n"
 
 // logSpace estimates the free space of the fullest disk that a write needs. Sizes are in bytes.
 type logSpace struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/config"
@@ -95,7 +96,7 @@ func (srv *Server) greet(socket net.Conn, at port) {
 		srv.traffic.Rejected.Add(1)
 		srv.explainRefusal(most)
 		_ = socket.SetWriteDeadline(time.Now().Add(crowdTimeout))
-		_, _ = socket.Write(resp.AppendError(nil, "ERR max number of clients reached"))
+		_, _ = socket.Write(resp.AppendError(nil, verdict.TooManyClients))
 	case err == nil:
 		if !member {
 			srv.pool.KeepAlive(socket)

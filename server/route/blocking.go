@@ -117,7 +117,7 @@ func (d *delivery) attemptBlocking(ctx context.Context, addr string, b *Blocking
 		rt.forwardLinks.put(addr, l)
 	}
 	if limit, ok := errors.AsType[*resp.LimitError](err); ok {
-		return errorValue("ERR the reply of " + addr + " cannot be passed on: " + limit.Error()), true, blocked
+		return errorValue(fmt.Sprintf(verdict.ReplyNotPassedOnFormat, addr, limit)), true, blocked
 	}
 	if err != nil {
 		d.last, cmd.unsure = fmt.Sprintf("%s: %v", addr, err), cmd.Write

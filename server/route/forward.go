@@ -2,11 +2,11 @@ package route
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	proxyrelay "diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
@@ -82,27 +82,9 @@ func (d *delivery) halt(cmds []forwardedCommand, answers []resp.Value) []resp.Va
 // WithoutRetry returns a reply that makes no library repeat a pipeline.
 func WithoutRetry(v resp.Value) resp.Value {
 	if verdict.InvitesRetry(verdict.CodeOf(v.Err())) {
-		return errorValue("ERR this command was not executed, but a later one of its pipeline may have been: " + string(v.Str))
+		return errorValue(fmt.Sprintf(verdict.BeforeWriteFormat, v.Str))
 	}
 	return v
-}
-
-// Overloaded is the error reply of a leader whose queue is full.
-const Overloaded = "TRYAGAIN too many commands are waiting to be executed; this one was not"
-
-// stopsWrites reports whether the other member executes no write of the connection after
-// this reply, until the next greeting.
-func stopsWrites(reply resp.Value) bool {
-	return reply.Kind == resp.KindError && verdict.CodeOf(reply.Err()) == verdict.Misconf
-}
-
-// endsLink reports whether the other member closes a forwarded connection after this reply. That end may still be on its way, and
-// a write that is sent meanwhile would have an unknown result.
-func endsLink(reply resp.Value) bool {
-	if reply.Kind != resp.KindError {
-		return false
-	}
-	return verdict.Of(reply) == verdict.Elsewhere || awaitsShard(reply) || isLongRead(reply) || verdict.CodeOf(reply.Err()) == verdict.ClusterDown
 }
 
 // forwardedCommand is a command on its way to the member that executes it.
@@ -195,14 +177,9 @@ func (d *delivery) outwaited() bool {
 	return time.Since(d.begun) > d.waits.Left(d.begun)-shardWait || time.Until(d.until) < 2*shardWait
 }
 
-// awaitsShard reports whether a reply is the refusal of a group whose shard has not arrived.
-func awaitsShard(v resp.Value) bool {
-	return v.Kind == resp.KindError && verdict.AwaitsShard(string(v.Str))
-}
-
 // isLongRead reports whether a reply sends the read of a proxy back. Only that proxy can repeat it.
 func isLongRead(v resp.Value) bool {
-	return v.Kind == resp.KindError && string(v.Str) == proxyrelay.LongRead
+	return v.Kind == resp.KindError && string(v.Str) == verdict.LongRead
 }
 
 // next returns the final answers of at least the first command, or begins its long reply.
@@ -348,7 +325,7 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 	if err != nil && !errors.Is(err, errNotSent) && cmds[0].movesCursor() {
 		return []resp.Value{errorValue("ERR a page of the cursor may be lost; repeat FT.AGGREGATE: " + d.last)}
 	}
-	unread := errors.Is(err, errNotSent) || long == nil && slices.ContainsFunc(replies, endsWrites)
+	unread := errors.Is(err, errNotSent) || long == nil && slices.ContainsFunc(replies, verdict.EndsWrites.HasValue)
 	// executed reports whether this attempt may have executed a write.
 	executed := func(i int) bool {
 		if i >= len(replies) {
@@ -371,7 +348,7 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 	}
 	d.adopt(long, len(answers) == len(replies))
 	if limit := new(resp.LimitError); errors.As(err, &limit) && len(answers) == len(replies) {
-		answers = append(answers, errorValue("ERR the reply of "+addr+" cannot be passed on: "+limit.Error()))
+		answers = append(answers, errorValue(fmt.Sprintf(verdict.ReplyNotPassedOnFormat, addr, limit)))
 	}
 	for i := range cmds {
 		open := i >= len(answers) && executed(i)
@@ -379,11 +356,6 @@ func (d *delivery) review(addr string, cmds []forwardedCommand, replies []resp.V
 		cmds[i].unsure = cmds[i].unsure || open && d.long == nil
 	}
 	return answers
-}
-
-// endsWrites reports whether a reply proves that the other member has executed no later write of the connection.
-func endsWrites(v resp.Value) bool {
-	return verdict.Of(v) == verdict.Elsewhere || awaitsShard(v) || isLongRead(v)
 }
 
 // judge reports whether a reply is the final answer to a command. overtaken means that a
@@ -412,9 +384,9 @@ func (d *delivery) judge(cmd *forwardedCommand, v resp.Value, overtaken bool) (a
 		if isLongRead(v) && cmd.unsure {
 			return unknownResult(d.last), true
 		}
-		d.metMove = d.metMove || awaitsShard(v)
+		d.metMove = d.metMove || verdict.AwaitsShard.HasValue(v)
 		// A repetition would only add to an overload.
-		return v, !cmd.unsure && (string(v.Str) == Overloaded || isLongRead(v) || awaitsShard(v) && d.outwaited())
+		return v, !cmd.unsure && (string(v.Str) == verdict.Overloaded || isLongRead(v) || verdict.AwaitsShard.HasValue(v) && d.outwaited())
 	case verdict.Elsewhere:
 		d.hint, _ = movedTo(resp.ErrorReply(v.Str))
 	case verdict.Unknown:

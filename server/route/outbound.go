@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
 	"diskv/server/node"
@@ -264,7 +265,7 @@ func (o *outbound) exchangeInParts(ctx context.Context, addr string, cmds [][]by
 func (o *outbound) exchangeOn(ctx context.Context, l *link, cmds [][]byte, ways []passage) ([]resp.Value, *LongReply, error) {
 	addr := l.addr
 	replies, long, err := l.roundTripInParts(ctx, cmds, ways)
-	switch stopped := slices.ContainsFunc(replies, stopsWrites); {
+	switch stopped := slices.ContainsFunc(replies, verdict.StopsWrites.HasValue); {
 	case err != nil:
 		o.drop(l)
 		return replies, nil, fmt.Errorf("%s: %w", addr, err)
@@ -272,7 +273,7 @@ func (o *outbound) exchangeOn(ctx context.Context, l *link, cmds [][]byte, ways 
 		long.links = o
 		long.later = ways[len(replies)+1:]
 		long.reusable = !stopped && len(long.later) == 0
-	case len(o.greeting) > 0 && slices.ContainsFunc(replies, endsLink):
+	case len(o.greeting) > 0 && slices.ContainsFunc(replies, verdict.EndsLink.HasValue):
 		o.drop(l)
 	case stopped:
 		if err := o.greet(ctx, l); err != nil {

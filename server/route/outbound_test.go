@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
@@ -100,7 +101,7 @@ func TestRequestFollowsMoved(t *testing.T) {
 
 func TestALinkThatTheOtherMemberWillCloseIsNotUsedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		for reply, idle := range map[string]int{"+OK": 1, "-ERR wrong": 1, "-MOVED 0 a:1": 0, "-TRYAGAIN shard 1" + verdict.OnItsWay: 0} {
+		for reply, idle := range map[string]int{"+OK": 1, "-ERR wrong": 1, "-MOVED 0 a:1": 0, "-" + fmt.Sprintf(verdict.ShardOnItsWayFormat, 1): 0} {
 			o, member := newOutbound(1<<10), newAnswering(t, reply+"\r\n")
 			l, err := o.link(t.Context(), member.addr)
 			require.NoError(t, err)

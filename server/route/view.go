@@ -117,7 +117,7 @@ func (v *View) Locate(p *kv.Prepared) Destination {
 	case state == kv.Held:
 		return Destination{Refusal: "CLUSTERDOWN this group serves nothing until the shardmasters confirm its shards"}
 	case state == kv.Awaited && v.Leading:
-		return Destination{Refusal: fmt.Sprint("TRYAGAIN shard ", p.Shard, verdict.OnItsWay), Soon: true, Arriving: true}
+		return Destination{Refusal: fmt.Sprintf(verdict.ShardOnItsWayFormat, p.Shard), Soon: true, Arriving: true}
 	case state == kv.Awaited:
 		return v.leader() // the leader knows more
 	}

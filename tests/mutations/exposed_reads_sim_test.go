@@ -14,7 +14,7 @@ var ofArchives = []mutation{
 		"len(e.kept)+len(r.Data) > MaxReplies {", "len(e.kept)+len(r.Data) > MaxReplies || MUTANT && len(r.Data) > 64<<10 {",
 		"tests/sim", directArchivists},
 	{"a member forgets a failed query", "internal/redis/settle/stop.go",
-		"LosesRead(reply) && !repeated {", "LosesRead(reply) && !repeated && !MUTANT {",
+		"LosesRead.HasReply(reply) && !repeated {", "LosesRead.HasReply(reply) && !repeated && !MUTANT {",
 		"tests/sim", directArchivists},
 	{"the group does not hold the reply to a proxy's read", "kv/receipts.go",
 		"!a.Write && !a.read.applies {", "!a.Write && (!a.read.applies || MUTANT) {",

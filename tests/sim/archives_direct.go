@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -53,7 +54,7 @@ func (c *connection) next() {
 	case !c.at.runs():
 		c.giveUp(replyNoLeader)
 	case refusal != "":
-		if refusal == settle.ErrUnread {
+		if refusal == verdict.Unread {
 			c.w.mark("members: deletion refused behind a failed read")
 		}
 		c.answer(resp.AppendError(nil, refusal))

@@ -7,7 +7,6 @@ import (
 
 	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/settle"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
@@ -119,7 +118,7 @@ func (a *application) receive(reply resp.Value) {
 		w.mark("proxy: commands given up")
 		a.failed = true
 	}
-	if string(reply.Str) == settle.ErrUnread {
+	if string(reply.Str) == verdict.Unread {
 		w.mark("proxy: write refused behind a failed read")
 	}
 	check := a.checks[0]

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -328,7 +329,7 @@ func (c *relayed) Finish(r replica.Reply) {
 		c.result.Data = []byte(replyLowDisk)
 	case sentBack(r.Data):
 		w.mark("proxy: command sent back")
-	case bytes.Contains(r.Data, []byte(relay.CannotHold)):
+	case bytes.Contains(r.Data, []byte(verdict.CannotHold)):
 		w.mark("proxy: write undone for its reply")
 	case bytes.Contains(r.Data, []byte{0, keyRecord}):
 		c.markRecord()

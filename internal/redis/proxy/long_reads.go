@@ -3,12 +3,12 @@ package proxy
 import (
 	"bytes"
 
-	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // A read between two writes has a number, and so runs in the log. If it takes long there, the store sends it back with
-// [relay.LongRead], and the member refuses the rest of the round. The read then begins the next round, where it is a query,
+// [verdict.LongRead], and the member refuses the rest of the round. The read then begins the next round, where it is a query,
 // and the later writes wait for its reply.
 //
 // The link stays, unless the rest of the round may have changed the state of the connection. A new link settles that case like a failure.
@@ -25,7 +25,7 @@ type resumption struct {
 // leastRound is the bound on a round behind a long read.
 const leastRound = 8
 
-var replyLongRead = resp.AppendError(nil, relay.LongRead)
+var replyLongRead = resp.AppendError(nil, verdict.LongRead)
 
 // resumes returns whether the next command gets [relay.Prefix.Resumes], and notes that.
 func (c *Conn) resumes() bool {

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 func TestARoundIsRevokedFromItsEnd(t *testing.T) {
@@ -143,7 +144,7 @@ func TestAWriteWithoutSpaceForItsReplyIsKnownNotToHaveRun(t *testing.T) {
 	c.seed("1")
 	for start := s.now; !c.Closed() && s.Status().Refused == 0; {
 		require.Less(t, s.now-start, proxy.DefaultPatience+time.Second)
-		c.answer("DISKV.OP.FRESH .* INCR k", "-"+relay.CannotHold)
+		c.answer("DISKV.OP.FRESH .* INCR k", "-"+verdict.CannotHold)
 		s.pass(time.Second)
 		c.greet()
 		c.answer("DISKV.OP .* DISKV.REVOKE", ":0")
@@ -163,7 +164,7 @@ func TestAWriteWithoutSpaceHasIdleSessionsAcknowledgedAgain(t *testing.T) {
 	require.Zero(t, s.Status().Receipts)
 
 	c.say("INCR c")
-	c.answer("DISKV.OP.FRESH ~1~2 1 INCR c", "-"+relay.CannotHold)
+	c.answer("DISKV.OP.FRESH ~1~2 1 INCR c", "-"+verdict.CannotHold)
 	s.pass(time.Second)
 	c.greet()
 	c.answer("DISKV.OP .* DISKV.REVOKE", ":0")

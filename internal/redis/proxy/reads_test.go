@@ -4,11 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 )
 
 const (
-	longRead = "-" + relay.LongRead
+	longRead = "-" + verdict.LongRead
 	unread   = "-ERR this command was not executed, because an earlier read of its pipeline has failed[^:]*: send both again"
 )
 

@@ -113,15 +113,14 @@ func (c *Conn) takeTicket(ticket, ids []byte) {
 	c.link.failures = 0
 }
 
-// errOvertaken invites no retry, because a library would repeat the later writes too.
-var errOvertaken = resp.AppendError(nil, "ERR this command was not executed when its member failed, but a later write of its pipeline was: send it again")
+var errOvertaken = resp.AppendError(nil, verdict.Overtaken)
 
 var errNotFetched = resp.AppendError(nil, verdict.UnknownResult+" the command was executed, but its member failed, and the next one refuses to repeat the reply")
 
 // takeAnswer takes the member's reply to the first command.
 func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	interrupts := relay.Interrupts(reply)
-	lacksSpace := interrupts && bytes.Contains(reply, []byte(relay.CannotHold))
+	lacksSpace := interrupts && bytes.Contains(reply, []byte(verdict.CannotHold))
 	isLong := interrupts && bytes.Equal(reply, replyLongRead)
 	if lacksSpace || isLong {
 		c.hurryReceipts()
@@ -208,11 +207,6 @@ func (c *Conn) replyFor(cmd *command, reply []byte) []byte {
 		return settle.BehindWrite(reply)
 	}
 	return reply
-}
-
-// refusesForMemory reports whether full memory has refused a write, a script or a transaction.
-func refusesForMemory(reply []byte) bool {
-	return isError(reply) && bytes.Contains(reply, []byte("OOM command not allowed"))
 }
 
 // refusesSession reports whether the group no longer takes the session of an operation.

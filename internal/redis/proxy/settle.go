@@ -133,7 +133,7 @@ func (c *Conn) fetch(place int) {
 type trouble struct {
 	active      bool
 	since, last time.Duration
-	// lacksSpace means that the last link has ended with [relay.CannotHold]. The commands are then given up between their
+	// lacksSpace means that the last link has ended with [verdict.CannotHold]. The commands are then given up between their
 	// revocation and their next round, when it is certain that they have not run.
 	lacksSpace bool
 }

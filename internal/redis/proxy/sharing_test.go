@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 )
 
 // first and second begin the numbers of the first two rounds of a shared session.
@@ -57,7 +57,7 @@ func TestAPopPartsTheSessionsOfARound(t *testing.T) {
 
 func TestARoundWithoutSpaceFallsBackToSingleSessions(t *testing.T) {
 	c := seeded(t, "INCR a, INCR b")
-	c.answer(".* ~1~1 .*", "-"+relay.CannotHold)
+	c.answer(".* ~1~1 .*", "-"+verdict.CannotHold)
 	c.greet()
 	c.answer(".*REVOKE", ":0", ":0")
 	c.answer("DISKV.RESUME DISKV.OP ~1~2 1 INCR a; DISKV.OP.FRESH ~1~3 1 INCR b", ":1", ":1")

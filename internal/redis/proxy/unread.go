@@ -6,6 +6,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 )
 
 // After a read has failed, no later write of its pipeline may change its keys. The member keeps that rule within a round. But
@@ -20,7 +21,7 @@ type unread struct {
 	growing bool // more of it is arriving
 }
 
-var errUnread = resp.AppendError(nil, settle.ErrUnread)
+var errUnread = resp.AppendError(nil, verdict.Unread)
 
 // footprint is the [settle.Footprint] of a command. That of an EXEC is any key.
 type footprint struct {
@@ -36,7 +37,7 @@ func (f footprint) Footprint(visit func(key []byte)) (named bool) {
 // noteRead takes the reply that a command of the queue gets.
 func (c *Conn) noteRead(cmd *command, reply []byte) {
 	isRead := cmd.traits.Read || cmd.traits.Query || cmd.verb == exec && !cmd.write && !cmd.aborts
-	if lost := isRead && settle.LosesRead(reply) || settle.FailsLikeARead(reply); !lost {
+	if lost := isRead && verdict.LosesRead.HasReply(reply) || verdict.FailsLikeARead.HasReply(reply); !lost {
 		return
 	}
 	if cmd.traits.Script {

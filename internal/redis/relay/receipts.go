@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/verdict"
 )
 
 // Acknowledge is the option of [Begin] and [Revoke] that frees the held replies of some operations. Like [Refund] there, it takes their
@@ -22,21 +21,8 @@ const Renew = "RENEW"
 // MaxReceipts is the largest number of receipts in one command. They fit into an argument of a client without a login.
 const MaxReceipts = 200
 
-// CannotHold is the error for a write that was undone, because the group has no space for its reply. No later write of its relay runs,
-// and no later message is published.
-const CannotHold = verdict.TryAgain + " the command was not executed, because replies that no proxy has acknowledged fill their share of the memory: " +
-	"those of a dead proxy give way after a minute; raise the memory limit if this lasts"
-
-// LongRead is the error for a read with a number that takes too long for the log, or whose reply the group cannot hold. The member
-// refuses all later commands of the relay with it, until one has [Prefix.Resumes]. The proxy repeats the read without a number.
-const LongRead = verdict.TryAgain + " the read was not executed, because it is too long for the log: send it without a number"
-
 // MaxHeldReply is the size of the largest reply that the group holds for an operation.
 const MaxHeldReply = 32 << 20
-
-// TooLargeToHold is the error for a write that was undone, because the group can never hold its reply.
-const TooLargeToHold = "ERR the command was not executed, because its reply exceeds the 32 MiB that the group can keep for diskvd proxy, " +
-	"and a failover would lose it: take fewer elements at a time, or send this command directly to a member"
 
 // TakesReceipts reports whether an option is followed by receipts.
 func TakesReceipts(option []byte) bool {

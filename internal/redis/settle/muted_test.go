@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 )
 
@@ -13,7 +14,7 @@ func TestWhichErrorsRedisWouldNotGive(t *testing.T) {
 	const discarded = "EXECABORT Transaction discarded because of: "
 	for text, isOwn := range map[string]bool{
 		"CLUSTERDOWN no leader": true, "TRYAGAIN later": true, "LOADING": true, "UNKNOWNRESULT": true, "MOVED 1 a:1": true, "CROSSSLOT": true,
-		"MISCONF low disk": true, "OOM command not allowed": true, "ERR not executed: too long": true, settle.ErrUnread: true,
+		"MISCONF low disk": true, "OOM command not allowed": true, "ERR not executed: too long": true, verdict.Unread: true,
 		"ERR too large (--max-value-bytes)": true, release.TooNew("X", release.Second, release.First): true,
 		discarded + "MISCONF low disk": true, discarded + "key exceeds maximum allowed size": true,
 
@@ -23,6 +24,6 @@ func TestWhichErrorsRedisWouldNotGive(t *testing.T) {
 		require.Equal(t, isOwn, settle.IsOwnError([]byte("-"+text+"\r\n")), text)
 	}
 	require.False(t, settle.IsOwnError([]byte("+MOVED\r\n")))
-	require.True(t, settle.IsFullMemory([]byte("-"+discarded+"OOM command not allowed\r\n")))
-	require.False(t, settle.IsFullMemory([]byte("-OOM not executed: too large\r\n")))
+	require.True(t, verdict.AtMaxmemory.HasReply([]byte("-"+discarded+"OOM command not allowed\r\n")))
+	require.False(t, verdict.AtMaxmemory.HasReply([]byte("-OOM not executed: too large\r\n")))
 }

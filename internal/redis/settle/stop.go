@@ -2,8 +2,7 @@ package settle
 
 import (
 	"bytes"
-	"slices"
-	"strings"
+	"fmt"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -14,7 +13,7 @@ import (
 // Stop refuses the requests of a pipeline that an earlier failure has made unsafe. The zero value refuses nothing.
 //
 //	after                       a library          the Go client    a member           a proxy
-//	an invitation to retry      no write           -                the connection ends, except after [relay.LongRead]
+//	an invitation to retry      no write           -                the connection ends, except after [verdict.LongRead]
 //	an unknown result           no message         -                the connection ends
 //	a redirect                  see [Redirects]    -                it ends            -
 //	a refusal for a low disk    -                  -                no write           -
@@ -61,17 +60,6 @@ const (
 	maxHeldMessages = 10 * time.Second
 )
 
-// These errors invite no retry, because a library would repeat the earlier writes too.
-const (
-	// ErrUnread is the error for a write that may change a key which an earlier read has failed to return.
-	ErrUnread = "ERR this command was not executed, because an earlier read of its pipeline has failed, and it may change the keys of that read: " +
-		"send both again"
-	errMessageHeld = "ERR this command was not executed, because it may publish, and an earlier write of its pipeline has an unknown result: " +
-		"send it again when that write is certain"
-)
-
-const errBehindRefusal = verdict.TryAgain + " an earlier write of this connection was refused; this one was not executed"
-
 // errorText returns the text of an error reply, or nothing for another reply.
 func errorText(reply []byte) string {
 	if len(reply) == 0 || reply[0] != '-' {
@@ -80,48 +68,13 @@ func errorText(reply []byte) string {
 	return string(bytes.TrimSuffix(reply[1:], []byte("\r\n")))
 }
 
-// lostReads has the beginnings of the errors that Redis would not give a read, apart from those that invite a retry.
-var lostReads = []string{
-	"OOM ", "IOERR ", discarded + "OOM ",
-	verdict.UnknownResult, verdict.ReplyNotKept, verdict.Misconf, verdict.StaleSeq,
-	"ERR not executed", "ERR this read was not executed", "ERR this command was not executed",
-	"ERR the read was forwarded", "ERR the reply of", "ERR the command was executed, but", relay.TooLargeToHold,
-}
-
-// LosesRead reports whether a reply leaves a read without the data that Redis would have returned. [Redirects] covers MOVED.
-func LosesRead(reply []byte) bool {
-	text := errorText(reply)
-	if text == "" {
-		return false
-	}
-	for _, beginning := range lostReads {
-		if strings.HasPrefix(text, beginning) {
-			return true
-		}
-	}
-	return verdict.InvitesRetry(relay.Code(reply))
-}
-
-// limitErrors has the beginnings of the errors of a write that was undone or refused for a reason that Redis does not have.
-var limitErrors = []string{
-	"ERR not executed: the command exceeds", "ERR not executed: this script has exceeded", "ERR not executed: scripts have exceeded",
-	"OOM not executed:", discarded + "OOM not executed:", "IOERR not executed:", relay.TooLargeToHold,
-}
-
-// FailsLikeARead reports whether the reply to a write counts as a failed read. A script, a transaction or GETEX may be the way in
-// which a program fetches a value before it deletes it.
-func FailsLikeARead(reply []byte) bool {
-	text := errorText(reply)
-	return text != "" && slices.ContainsFunc(limitErrors, func(beginning string) bool { return strings.HasPrefix(text, beginning) })
-}
-
 // BehindWrite returns a reply as a library that sees one server gets it, if an earlier write of the same pipeline may have run.
 // After an invitation to retry, it might repeat that write too.
 func BehindWrite(reply []byte) []byte {
 	if !verdict.InvitesRetry(relay.Code(reply)) {
 		return reply
 	}
-	return resp.AppendError(nil, "ERR this command was not executed, but an earlier write of its pipeline may have been: "+errorText(reply))
+	return resp.AppendError(nil, fmt.Sprintf(verdict.BehindWriteFormat, errorText(reply)))
 }
 
 // Note takes an error reply that a caller gets, and returns whether its connection must end.
@@ -130,11 +83,11 @@ func (s *Stop) Note(c Caller, reply []byte, now time.Duration) (ends bool) {
 	retry, unknown := verdict.InvitesRetry(code), code == verdict.UnknownResult
 	switch {
 	case s.resumes && text == s.refusal:
-	case c.Kind == Member && code == verdict.Misconf:
-		s.untilResumed(writes, errBehindRefusal)
+	case c.Kind == Member && verdict.StopsWrites.HasReply(reply):
+		s.untilResumed(writes, verdict.BehindRefusal)
 	case c.Kind == Member:
 		return retry || unknown || code == verdict.Moved
-	case c.Kind == Proxy && text == relay.LongRead:
+	case c.Kind == Proxy && text == verdict.LongRead:
 		s.untilResumed(everything, text)
 	case c.Kind == Proxy:
 		return retry || unknown
@@ -144,7 +97,7 @@ func (s *Stop) Note(c Caller, reply []byte, now time.Duration) (ends bool) {
 	case retry:
 		s.untilSilence(writes, text, now)
 	case unknown:
-		s.untilSilence(messages, errMessageHeld, now)
+		s.untilSilence(messages, verdict.MessageHeld, now)
 	}
 	return false
 }
@@ -164,7 +117,7 @@ func (s *Stop) untilSilence(stopped scope, refusal string, now time.Duration) {
 // NoteRead follows Note for the reply to a read. It has no effect if the caller will repeat that read before its later writes.
 func (s *Stop) NoteRead(read Footprint, reply []byte, now time.Duration) {
 	repeated := s.resumes && errorText(reply) == s.refusal
-	if LosesRead(reply) && !repeated {
+	if verdict.LosesRead.HasReply(reply) && !repeated {
 		s.unread.Add(read)
 		s.readAt = now
 	}
@@ -181,7 +134,7 @@ func (s *Stop) Refusal(r Request, now time.Duration) string {
 	case s.scope == messages && r.Publishes && now-s.since <= maxHeldMessages:
 		return s.refusal
 	case r.Changes && s.unread.MayChange(r.Keys):
-		return ErrUnread
+		return verdict.Unread
 	}
 	return ""
 }

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/relay"
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 )
 
 func change(k key) settle.Request { return settle.Request{Logged: true, Changes: true, Keys: k} }
@@ -20,8 +20,8 @@ func TestAFailedReadStopsOnlyTheWritesToItsKeys(t *testing.T) {
 	require.False(t, stop.IsActive())
 
 	stop.NoteRead(key("k"), []byte("-OOM too large\r\n"), 0)
-	require.Equal(t, settle.ErrUnread, stop.Refusal(change("k"), 0))
-	require.Equal(t, settle.ErrUnread, stop.Refusal(change("*"), 0), "a script may change any key")
+	require.Equal(t, verdict.Unread, stop.Refusal(change("k"), 0))
+	require.Equal(t, verdict.Unread, stop.Refusal(change("*"), 0), "a script may change any key")
 	require.Empty(t, stop.Refusal(change("other"), 0))
 	require.Empty(t, stop.Refusal(settle.Request{Logged: true, Keys: key("k")}, 0), "the read of a proxy")
 
@@ -51,7 +51,7 @@ func TestALibraryThatNeverFallsSilentLosesItsConnection(t *testing.T) {
 }
 
 func TestMembersAndProxiesEndTheirOwnStops(t *testing.T) {
-	for kind, reply := range map[settle.CallerKind]string{settle.Member: "-MISCONF low disk\r\n", settle.Proxy: "-" + relay.LongRead + "\r\n"} {
+	for kind, reply := range map[settle.CallerKind]string{settle.Member: "-MISCONF low disk\r\n", settle.Proxy: "-" + verdict.LongRead + "\r\n"} {
 		var stop settle.Stop
 		c := settle.Caller{Kind: kind}
 		require.False(t, stop.Note(c, []byte(reply), 0))

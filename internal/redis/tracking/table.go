@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"diskv/internal/redis/verdict"
 	"diskv/shard"
 )
 
@@ -97,7 +98,7 @@ func (t *Table) Add(store Store, tr *Tracker, o Options) (refusal string) {
 		return fmt.Sprintf("ERR the clients of a member can track %d prefixes at most", maxPrefixes)
 	}
 	if most := t.memory() / 2; len(o.Prefixes) > 0 && int64(t.prefixes.memory+memoryOfPrefixes(o.Prefixes...)) > most {
-		return fmt.Sprintf("OOM the tracked prefixes at this member may take %d bytes: track fewer, or raise --max-memory", most)
+		return fmt.Sprintf(verdict.PrefixesFullFormat, most)
 	}
 	for _, name := range o.Prefixes {
 		t.prefixes.add(tr, name)

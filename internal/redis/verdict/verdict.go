@@ -1,10 +1,12 @@
 // Package verdict classifies a reply by the outcome of its command. Clients and forwarding
 // members use it to decide on a retry.
+//
+// It also names the refusals (texts.go), and has the one table that says what follows from each (table.go).
 package verdict
 
 import (
+	"bytes"
 	"errors"
-	"strings"
 	"time"
 
 	"diskv/internal/redis/resp"
@@ -43,58 +45,35 @@ const (
 	Unknown
 )
 
-// strayErrors are prefixes of errors that do not concern the command. The first two precede
-// the close of a connection, and the third comes from a shardmaster.
-var strayErrors = []string{"ERR max number of clients reached", "ERR Protocol error", "ERR this is a shardmaster"}
-
 // Of returns the verdict of a reply.
 func Of(v resp.Value) Verdict {
-	err := v.Err()
-	if err == nil {
+	switch {
+	case v.Kind != resp.KindError:
 		return Decided
-	}
-	switch CodeOf(err) {
-	case Moved:
+	case elsewhere.HasValue(v):
 		return Elsewhere
-	case TryAgain, ClusterDown, Loading:
-		return Again
-	case UnknownResult:
+	case unknown.HasValue(v):
 		return Unknown
-	case Misconf, SessionLimit, SessionInvalid:
-		return Refused
-	}
-	text := err.Error()
-	for _, c := range strayErrors {
-		if strings.HasPrefix(text, c) {
-			return Again
-		}
-	}
-	// Members may have different limits or releases, so another one may have executed the command.
-	tooLarge := strings.HasSuffix(text, "(--max-value-bytes)") || strings.HasPrefix(text, "ERR command of") && strings.HasSuffix(text, "(--max-memory)")
-	if tooLarge || strings.HasSuffix(text, "see diskvctl upgrade status") || LacksCommand(err) {
+	case again.HasValue(v):
+		return Again
+	case refused.HasValue(v):
 		return Refused
 	}
 	return Decided
 }
 
+// InvitesRetry reports whether libraries repeat a command, or its whole pipeline, after an
+// error with this code.
+func InvitesRetry(code string) bool { return code != "" && invitesRetry.has([]byte(code), nil) }
+
 // PrecedesLog reports whether a leader may have given a [Decided] refusal without looking at the command's session.
 // It then tells nothing about an earlier copy.
-func PrecedesLog(v resp.Value) bool {
-	return CodeOf(v.Err()) == "NOREPLICAS" || v.Err() != nil && strings.HasPrefix(string(v.Str), "OOM not executed: the command is too large")
-}
+func PrecedesLog(v resp.Value) bool { return precedesLog.HasValue(v) }
 
 // Forgotten reports whether the session of a user may not remember a [Decided] refusal, because its reason can pass.
 // An earlier copy that is still on its way may then be executed.
 func Forgotten(v resp.Value) bool {
-	if v.Err() == nil {
-		return false
-	}
-	reason := strings.TrimPrefix(string(v.Str), "EXECABORT Transaction discarded because of: ")
-	switch code, _, _ := strings.Cut(reason, " "); code {
-	case "OOM", "NOREPLICAS", "READONLY", "NOPERM", Misconf:
-		return Of(v) == Decided
-	}
-	return false
+	return v.Kind == resp.KindError && passes.hasText(bytes.TrimPrefix(v.Str, []byte(Discarded))) && Of(v) == Decided
 }
 
 // CodeOf returns the code of the error reply in err, or nothing.
@@ -108,7 +87,7 @@ func CodeOf(err error) string {
 // LacksCommand reports whether err is the reply to a command that is too new for a member, or that rename-command has removed.
 func LacksCommand(err error) bool {
 	reply, ok := errors.AsType[resp.ErrorReply](err)
-	return ok && strings.HasPrefix(string(reply), "ERR unknown command")
+	return ok && lacksCommand.Has(string(reply))
 }
 
 // Forbids reports whether err denies a command to this login, or by rename-command to all.
@@ -117,19 +96,8 @@ func Forbids(err error) bool { return CodeOf(err) == "NOPERM" || LacksCommand(er
 // Reserved reports whether the text of an error makes a member or a client repeat the
 // command, or doubt its outcome.
 func Reserved(text []byte) bool {
-	v := resp.Value{Kind: resp.KindError, Str: text}
-	switch CodeOf(v.Err()) {
-	case SessionExpired, StaleSeq, ReplyNotKept, WrongShard:
-		return true
-	}
-	return Of(v) != Decided
+	return (ofSession | refused | again | elsewhere | unknown).hasText(text)
 }
-
-// OnItsWay ends the [TryAgain] for a shard that has not arrived at its group.
-const OnItsWay = " is on its way to this group"
-
-// AwaitsShard reports whether the text of an error is that refusal.
-func AwaitsShard(text string) bool { return strings.HasSuffix(text, OnItsWay) }
 
 // MoveWait is the time for which a command waits for a moving shard, also if a member forwards it. [TryAgain] would also fail
 // the later writes of all callers that share its connection.

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"syscall"
+
+	"diskv/internal/redis/verdict"
 )
 
 // NearlyFull is the error for a write that would take the space which a disk keeps for deletions.
-const NearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
-	"diskvctl status names the member"
+const NearlyFull = verdict.DiskNearlyFull
 
 // Full reports whether a write has failed for lack of space, on the disk or in a quota.
 func Full(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

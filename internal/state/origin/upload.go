@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/data/piece"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/wire"
 )
 
@@ -17,7 +18,7 @@ import (
 const MaxUpload = 1 << 30
 
 // Incomplete is the reply to a Whole whose upload lacks a piece. The command was not executed.
-const Incomplete = "-ERR not executed: the group has dropped the pieces of this large command; send it again\r\n"
+const Incomplete = "-" + verdict.UploadIncomplete + "\r\n"
 
 // upload is the last large command that an origin has announced. Its number stays after its end,
 // so that a late copy of the announcement cannot begin it again.

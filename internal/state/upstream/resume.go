@@ -1,9 +1,13 @@
 package upstream
 
-import "strings"
+import (
+	"strings"
+
+	"diskv/internal/redis/verdict"
+)
 
 // NoMemory is a part of the problem of a link that has stopped for lack of memory.
-const NoMemory = "OOM the data has no room in --max-memory: raise that, and the group goes on by itself"
+const NoMemory = verdict.NoMemoryForSource
 
 // AwaitsMemory reports whether the link has stopped for a cause that more memory mends.
 func (s *State) AwaitsMemory() bool {

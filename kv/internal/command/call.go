@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/deeppaths"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -30,7 +31,7 @@ const (
 	ErrShardOrCount  = "ERR Invalid slot or number of keys"
 	ErrNoLFU         = "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."
 	ErrLCSOptions    = "ERR If you want both the length and indexes, please just use IDX."
-	ErrLCSMemory     = "ERR Insufficient memory, transient memory for LCS exceeds max-value-bytes"
+	ErrLCSMemory     = verdict.LCSTooLarge
 	ErrNotInt32      = "ERR value is out of range, value must between -2147483648 and 2147483647"
 	ErrDBIndex       = "ERR DB index is out of range"
 	ErrSelectSharded = "ERR SELECT is not allowed in cluster mode"
@@ -39,10 +40,10 @@ const (
 	ErrDecrOverflow  = "ERR decrement would overflow"
 	ErrCursor        = "ERR invalid cursor"
 	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
-	ErrValueTooLarge = "ERR string exceeds maximum allowed size (max-value-bytes)"
+	ErrValueTooLarge = verdict.ValueTooLarge
 	ErrExpireNX      = "ERR NX and XX, GT or LT options at the same time are not compatible"
 	ErrExpireGTLT    = "ERR GT and LT options at the same time are not compatible"
-	ErrKeyTooLarge   = "ERR key exceeds maximum allowed size (65536 bytes)"
+	ErrKeyTooLarge   = verdict.KeyTooLarge
 	ErrNested        = "ERR DISKV.ONCE cannot be nested"
 	ErrOnceNotLogged = "ERR DISKV.ONCE cannot wrap a command that bypasses the log"
 	ErrQueryOnly     = "ERR internal error: this command cannot go through the log"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/data/seq"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/paged"
@@ -11,7 +12,7 @@ import (
 )
 
 // OutOfMemory is the error reply to a growing command above the memory limit.
-const OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
+const OutOfMemory = verdict.OutOfMemory
 
 // LimitGrowth ends a command that has grown the state beyond the reserve for scripts.
 // before is the result of [Env.Memory] before the growth.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -24,8 +25,7 @@ const (
 	maxScriptName = 64                // bytes of a name in a report or an image
 
 	// ErrOwnPenalty is the reply of a penalized script that needs more.
-	ErrOwnPenalty = "ERR not executed: this script has exceeded command-time-limit within the last minute, so it may take only 2 ms; " +
-		"try again later, or raise the limit with CONFIG SET"
+	ErrOwnPenalty = verdict.OwnPenalty
 )
 
 // Penalties keep retries and pipelines of an endless script from stopping the group for hours. A run that is

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"diskv/internal/redis/script"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -88,5 +89,4 @@ func formerRules(level release.Level) script.Rules {
 }
 
 // ErrPenalty is [ErrOwnPenalty] below [release.OwnPenalties].
-const ErrPenalty = "ERR not executed: scripts have exceeded command-time-limit within the last minute, so this one may take only 2 ms; " +
-	"try again later, or raise the limit with CONFIG SET"
+const ErrPenalty = verdict.SharedPenalty

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"diskv/internal/redis/rdb"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/switchover"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
@@ -35,7 +36,7 @@ func (f *Feed) GuardWayBack(c *command.Call, before, after *program.Set) {
 		by, feature = f.recorder.FirstStored(lacking)
 	}
 	if feature != 0 {
-		c.Budget.Abandon(fmt.Sprintf("ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first", by, feature))
+		c.Budget.Abandon(fmt.Sprintf(verdict.ClosesWayBackFormat, by, feature))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/acl"
+	"diskv/internal/redis/verdict"
 	"diskv/kv/internal/command"
 )
 
@@ -150,7 +151,7 @@ func (t *Table) Resolve(args [][]byte) (r Resolved, refusal string) {
 func unknownCommand(args [][]byte) string {
 	const most = 128 // shown bytes of the name, and of the arguments
 	var b strings.Builder
-	fmt.Fprintf(&b, "ERR unknown command '%s', with args beginning with: ", command.Cut(args[0], most))
+	fmt.Fprintf(&b, verdict.UnknownCommandFormat, command.Cut(args[0], most))
 	start := b.Len()
 	for _, arg := range args[1:] {
 		shown := b.Len() - start

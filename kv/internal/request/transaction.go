@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -28,7 +29,7 @@ const (
 var (
 	errTransactionForm = "ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]"
 	errToken           = "ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key"
-	ErrTooManyWatched  = fmt.Sprintf("ERR a transaction can watch %d keys at most", MaxWatched)
+	ErrTooManyWatched  = fmt.Sprintf(verdict.TooManyWatchedFormat, MaxWatched)
 )
 
 // Token is a slot of a group's log. A change of a watched key after that slot

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/quoted"
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -64,7 +65,7 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	switch {
 	case !needsScan:
 	case e.scan.paused && (!canWait || c.Now <= c.Log): // a read first waits for a new slot, in which the scan may resume
-		c.Fail(quoted.At(c.Level, quoted.Errorf(errPaused, e.name)))
+		c.Fail(quoted.At(c.Level, quoted.Errorf(verdict.IndexPausedFormat, e.name)))
 		return nil
 	case !canWait:
 		r.finishScan()
@@ -82,8 +83,6 @@ func openReading(c *command.Call, e *entry, needsScan bool) *reading {
 	}
 	return r
 }
-
-const errPaused = "OOM index %.64q is paused, because its scan has reached the memory limit: delete keys, raise --max-memory or maxmemory, or drop the index"
 
 // finishScan completes the call's own copy of the index, which counts as its working memory.
 func (r *reading) finishScan() {

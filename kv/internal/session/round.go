@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 )
 
 // A proxy must be able to fetch the reply to each operation of a pipeline. With a session for each, every member would reorder the
@@ -172,9 +173,9 @@ func (e *Session) dropHeldOfRound() {
 func (t *Table) RefuseEntry(op *Operation, share int64) (refusal string) {
 	switch {
 	case len(op.list) >= longRound:
-		return relay.LongRead
+		return verdict.LongRead
 	case op.inRound && t.usage.loose-op.replaced.loose >= share:
-		return relay.CannotHold
+		return verdict.CannotHold
 	}
 	return ""
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
@@ -85,7 +86,7 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 		return fmt.Sprintf("%s config %d, group %d: %s", CodeBadChunk, config, from, err), cost
 	}
 	if f.Full {
-		return "OOM incoming shards need more memory than the group has left", cost // the leader proposes the chunk again
+		return verdict.NoMemoryForShards, cost // the leader proposes the chunk again
 	}
 
 	s.freezeAwaited(in, f.LogTime)

@@ -1,21 +1,11 @@
 package shortage
 
 import (
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
-)
-
-// The refusals of the log, besides [command.OutOfMemory]. They belong to the log format.
-const (
-	// ErrLowDisk refuses a write that needs more space on a low disk.
-	ErrLowDisk = "MISCONF a disk of the group has less than --min-free-bytes free: writes that need more are refused until space is free; diskvctl status names the member"
-
-	errNoReplicas     = "NOREPLICAS Not enough good replicas to write."
-	errReadOnly       = "READONLY You can't write against a read only replica."
-	errReadOnlyScript = "READONLY Can not run script with write flag on readonly replica"
-	discarded         = "EXECABORT Transaction discarded because of: "
 )
 
 // Facts are the shortages that a command meets. They are cheap to collect.
@@ -89,17 +79,17 @@ func (l lacks) refusal(a *request.Admission) string {
 	lacksReplicas := a.NeedsReplicas && l.replicas
 	switch {
 	case l.readOnly && a.ChangesData():
-		return asReplyTo(a, errReadOnly)
+		return asReplyTo(a, verdict.ReadOnly)
 	case a.Grows && l.disk:
-		return ErrLowDisk
+		return verdict.LowDisk
 	case lacksReplicas && l.inScript: // as in Redis, only a script checks the replicas before the memory
-		return errNoReplicas
+		return verdict.NoReplicas
 	case a.Grows && l.memory:
 		return command.OutOfMemory
 	case l.drainReserve:
 		return command.OutOfMemory
 	case lacksReplicas:
-		return asReplyTo(a, errNoReplicas)
+		return asReplyTo(a, verdict.NoReplicas)
 	}
 	return ""
 }
@@ -107,7 +97,7 @@ func (l lacks) refusal(a *request.Admission) string {
 // asReplyTo adds the prefix with which Redis refuses EXEC, if the command is a transaction.
 func asReplyTo(a *request.Admission, refusal string) string {
 	if a.Transaction != nil {
-		return discarded + refusal
+		return verdict.Discarded + refusal
 	}
 	return refusal
 }
@@ -134,5 +124,5 @@ func (s *State) lacksForGrowth(f Facts, args [][]byte, a *request.Admission) (me
 	return memory, disk, cost
 }
 
-// RefusedForDisk reports whether a reply is [ErrLowDisk].
-func RefusedForDisk(reply []byte) bool { return string(reply) == "-"+ErrLowDisk+"\r\n" }
+// RefusedForDisk reports whether a reply is [verdict.LowDisk].
+func RefusedForDisk(reply []byte) bool { return string(reply) == "-"+verdict.LowDisk+"\r\n" }

@@ -3,7 +3,7 @@ package shortage
 import (
 	"slices"
 
-	"diskv/internal/state/diskspace"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/feedqueue"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -25,18 +25,6 @@ import (
 // Nobody checks whether an effect is useful. A client that rotates a list for ever reaches the second threshold, and stops there.
 //
 // None of this is part of the state. A refused command has not run, so an outdated view can only refuse too much or too little.
-
-const (
-	// ErrInVain refuses a write that may change nothing, once [Disk.IsSpent].
-	ErrInVain = "MISCONF a disk of the group has less than --min-free-bytes free, and writes that change nothing have used up their share of it: " +
-		"this one is refused until space is free; diskvctl status names the member"
-	errNoRewrites = "MISCONF a disk of the group has no space to write a changed value to a new value file: delete keys or free some space; " +
-		"diskvctl status names the member"
-	errSmallDeletion = "MISCONF a disk of the group is nearly full, and this deletion frees too little for its size: name only keys that exist, " +
-		"and delete the largest first; diskvctl status names the member"
-	errFull       = "MISCONF a disk of the group is full: only FLUSHDB and FLUSHALL may write until space is free; diskvctl status names the member"
-	errNearlyFull = diskspace.NearlyFull
-)
 
 // LogSpace has the bytes that the log may still take on a low disk: for any write, and for the deletion of keys.
 type LogSpace struct {
@@ -94,7 +82,7 @@ func (d *Disk) IsSpent() bool { return d.inVain >= maxInVain }
 // AdmitInVain counts a write that will probably change nothing. It returns the error instead if the write must stay out of the log.
 func (d *Disk) AdmitInVain(size int64) (refusal string) {
 	if d.IsSpent() {
-		return ErrInVain
+		return verdict.NoSpaceForIdleWrites
 	}
 	d.RecordInVain(size)
 	return ""
@@ -103,7 +91,7 @@ func (d *Disk) AdmitInVain(size int64) (refusal string) {
 // admitExempt is the same for a vital write that deletes nothing, on a nearly full disk.
 func (d *Disk) admitExempt(size int64, space LogSpace) (refusal string) {
 	if d.exempt+size > (space.ForDeletions-space.ForWrites)/exemptShare {
-		return errNearlyFull
+		return verdict.DiskNearlyFull
 	}
 	d.exempt += size + framingBytes
 	return ""
@@ -128,13 +116,13 @@ func (d *Disk) Admit(w *Write, space LogSpace) (refusal string) {
 	nearlyFull := w.Size > space.ForWrites
 	switch {
 	case w.Size > space.ForDeletions && !w.flushesKeys(w.Admission.Spec):
-		return errFull
+		return verdict.DiskFull
 	case nearlyFull && !w.isVital(w.Admission, w.Args):
-		return errNearlyFull
+		return verdict.DiskNearlyFull
 	case nearlyFull && w.deletesKeys() && !w.flushesKeys(w.Admission.Spec) && !space.affords(w.Size, w.deletedBytes()):
-		return errSmallDeletion
+		return verdict.DeletionTooSmall
 	case space.NoRewrites && w.Rewrites && !w.isVital(w.Admission, w.Args):
-		return errNoRewrites
+		return verdict.NoSpaceForRewrites
 	case nearlyFull && !w.deletesKeys():
 		return d.admitExempt(w.Size, space)
 	}

@@ -3,6 +3,7 @@ package shortage
 import (
 	"bytes"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -51,9 +52,9 @@ func (s *Script) Begin(f ScriptFacts) { *s = Script{facts: f, bytesBefore: f.Spa
 func (s *Script) CheckStart() (refusal string) {
 	switch f := &s.facts; {
 	case f.ReadOnly:
-		return errReadOnlyScript
+		return verdict.ReadOnlyScript
 	case f.FewReplicas:
-		return errNoReplicas
+		return verdict.NoReplicas
 	case f.Full && !f.AllowsOOM:
 		return command.OutOfMemory
 	}
@@ -107,7 +108,7 @@ func (s *Script) Changed() bool { return s.changed }
 // script must be undone, or "".
 func (s *Script) CheckEnd(reply []byte) (refusal string) {
 	if s.facts.LowDisk && s.failsForDisk(reply) {
-		return ErrLowDisk
+		return verdict.LowDisk
 	}
 	if s.facts.Overfull && s.failsForMemory() {
 		return command.OutOfMemory
@@ -125,7 +126,7 @@ func (s *Script) failsForDisk(reply []byte) bool {
 	case s.changed:
 		return s.growth() > workerGrowth
 	}
-	return bytes.HasPrefix(reply, []byte("-")) && bytes.Contains(reply, []byte(ErrLowDisk))
+	return bytes.HasPrefix(reply, []byte("-")) && bytes.Contains(reply, []byte(verdict.LowDisk))
 }
 
 // failsForMemory reports whether the reserve for workers refuses a script as a whole.

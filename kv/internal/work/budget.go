@@ -1,5 +1,7 @@
 package work
 
+import "diskv/internal/redis/verdict"
+
 // Work measures the time of a command. One unit is about a nanosecond, the time
 // to copy one byte to new memory. `go test ./kv -run '^$' -bench Budget` shows
 // the times. The numbers belong to the log format, because every replica must
@@ -14,8 +16,8 @@ const (
 
 // The error replies after an overdrawn budget, at feature level 0.1 and later.
 const (
-	ErrBudget    = "ERR not executed: the command exceeds its work budget; split it up, or use SCAN"
-	ErrTimeLimit = "ERR not executed: the command exceeds command-time-limit; split it up, or raise the limit with CONFIG SET"
+	ErrBudget    = verdict.OverBudget
+	ErrTimeLimit = verdict.OverTimeLimit
 )
 
 // errDropped ends a command whose outcome nobody will see.

@@ -1,9 +1,13 @@
 package work
 
-import "math"
+import (
+	"math"
+
+	"diskv/internal/redis/verdict"
+)
 
 // ErrMemory is the error reply of a command that needs too much working memory.
-const ErrMemory = "OOM not executed: the command needs more working memory than its share of --max-memory; split it up, or raise --max-memory"
+const ErrMemory = verdict.NoWorkingMemory
 
 // maxScopes bounds the depth of scopes. A command of a script has depth 2.
 const maxScopes = 4

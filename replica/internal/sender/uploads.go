@@ -3,6 +3,7 @@ package sender
 import (
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica/internal/reuse"
@@ -42,7 +43,7 @@ const (
 )
 
 // replyGivenUp ends an upload whose client no longer waits.
-const replyGivenUp = "-ERR not executed: its member has given up this large command\r\n"
+const replyGivenUp = "-" + verdict.UploadGivenUp + "\r\n"
 
 // Gathers precedes each command of a client. It reports whether the command continues a pipeline with a
 // large command, and so belongs to Gather.

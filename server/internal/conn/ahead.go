@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/mempool"
 )
 
@@ -124,7 +125,7 @@ func (c *Conn) refuseDropped() {
 		"see client-query-buffer-limit and the free disk space", "client", c.addr)
 	c.Dismiss()
 	const silence = 250 * time.Millisecond // ends the pipeline
-	refusal := resp.AppendError(nil, "ERR this command was not executed, as the one before it")
+	refusal := resp.AppendError(nil, verdict.InputDropped)
 	input, end := make([]byte, maxAhead), time.Now().Add(cutAfter)
 	for answered := 1; ; {
 		for ; answered < c.In.ahead.dropped && c.Out.Len() < FlushBytes; answered++ {

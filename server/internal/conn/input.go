@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/settings"
 	"diskv/server/node"
 )
@@ -230,7 +231,7 @@ func (in *Input) Farewell(err error) string {
 	case errors.As(err, &protocol):
 		return "ERR " + protocol.Error()
 	case errors.Is(err, os.ErrDeadlineExceeded) && !in.pool.stopping.Load():
-		return fmt.Sprintf("ERR Protocol error: half a command and then nothing for %v", in.patience())
+		return fmt.Sprintf(verdict.HalfACommandFormat, in.patience())
 	case errors.Is(err, errQueryBuffer):
 		return "ERR " + errQueryBuffer.Error()
 	case errors.Is(err, errCut):

@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/server/config"
@@ -66,21 +67,20 @@ func (l *Limits) Reader() resp.Limits {
 // as one command.
 func (l *Limits) Room() int { return l.value + CommandOverhead/2 }
 
-// TooLarge returns the refusal of a command that the reader has skipped. Members recognize
-// it by the flag at its end.
+// TooLarge returns the refusal of a command that the reader has skipped.
 func (l *Limits) TooLarge(limit *resp.LimitError) string {
 	if limit.What == resp.TooManyArgs {
-		return fmt.Sprintf("ERR %v (--max-memory)", limit)
+		return fmt.Sprintf(verdict.TooManyArgumentsFormat, limit.Size, limit.Limit)
 	}
-	return fmt.Sprintf("ERR %v (--max-value-bytes)", limit)
+	return fmt.Sprintf(verdict.CommandTooLargeFormat, limit)
 }
 
 // NoRoom returns the refusal of a transaction with too many bytes.
 func (l *Limits) NoRoom() string {
-	return fmt.Sprintf("ERR a transaction can have %d bytes at most: send fewer or smaller commands, or raise --max-value-bytes", l.Room())
+	return fmt.Sprintf(verdict.TransactionTooLargeFormat, l.Room())
 }
 
 // QueueFull returns the refusal of a transaction with too many commands.
 func (l *Limits) QueueFull() string {
-	return fmt.Sprintf("ERR a transaction can have %d commands at most: split it up, or raise --max-memory", l.Queued)
+	return fmt.Sprintf(verdict.TooManyQueuedFormat, l.Queued)
 }

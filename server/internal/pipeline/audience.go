@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/replica"
@@ -22,8 +23,7 @@ const (
 	maxRecounts = 8
 )
 
-var errUncountable = []byte("-ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
-	"to count them all: pass the channel as an argument\r\n")
+var errUncountable = []byte("-" + verdict.Uncountable + "\r\n")
 
 // stampAudience gives a script, or a command that may publish through the log, the numbers of subscribers. Pollers call it,
 // so it must not block.

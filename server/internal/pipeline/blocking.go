@@ -202,7 +202,7 @@ func (b *blockingCall) outwaitsMove(reply []byte, refusal string) bool {
 		refusal = command.ErrorText(reply)
 	}
 	hasTime := b.ends.IsZero() || time.Until(b.ends) > verdict.MoveWait
-	return hasTime && verdict.AwaitsShard(refusal)
+	return hasTime && verdict.AwaitsShard.Has(refusal)
 }
 
 // prepareLongWait sends the earlier replies, and lets the call end with its client or its member.

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"bytes"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/route"
@@ -84,7 +85,7 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	case passed < allGroups && e.spansGroups(req):
 		return allGroups, ""
 	case e.asksDrainedGroup(req):
-		return leftCluster, errLeftCluster
+		return leftCluster, verdict.LeftCluster
 	case passed < movingShards && e.mayMissShards(req):
 		return movingShards, ""
 	case passed < sharedPrograms && e.waitsForPrograms(req):

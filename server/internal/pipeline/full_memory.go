@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"diskv/internal/redis/relay"
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
@@ -157,7 +156,7 @@ func (e *executor) refusalBehindTrial(req *command.Request) string {
 	case !req.Write || req.Round == 0 || req.Round != e.replies.unrecorded:
 		return ""
 	case e.session.Relay:
-		return relay.LongRead // the proxy then sends the rest of the round again, on the same link
+		return verdict.LongRead // the proxy then sends the rest of the round again, on the same link
 	}
 	return errBehindTrial
 }

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"fmt"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -36,7 +37,7 @@ func (p *Pipeline) encodeLarge(cmd *command.Command) {
 // tooLongToWait returns the refusal of a blocking command above maxWaiting, or "".
 func tooLongToWait(req *command.Request) string {
 	if req.Command.Size()-len(req.Command.Client) > maxWaiting {
-		return fmt.Sprintf("ERR a blocking command can have %d bytes at most: name fewer keys", maxWaiting)
+		return fmt.Sprintf(verdict.WaitTooLargeFormat, maxWaiting)
 	}
 	return ""
 }

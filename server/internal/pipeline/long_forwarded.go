@@ -1,16 +1,16 @@
 package pipeline
 
 import (
+	"fmt"
+
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/route"
 )
 
 // A long reply of another member passes this one in parts, so that many of them fit into its memory.
 
-const (
-	errReadBrokeOff  = "the read was forwarded, but its reply broke off; try again: "
-	errWriteBrokeOff = "UNKNOWNRESULT the command was forwarded and executed, but its reply broke off"
-)
+const errWriteBrokeOff = "UNKNOWNRESULT the command was forwarded and executed, but its reply broke off"
 
 // relay passes on the long reply to a forwarded command.
 func (w *Replies) relay(req *request, reply *route.LongReply) {
@@ -38,9 +38,9 @@ func (w *Replies) relay(req *request, reply *route.LongReply) {
 		out.refusal = errWriteBrokeOff
 	case out.refusal != "":
 	case w.out.Owes(): // later writes may run, so no library must repeat the pipeline
-		out.refusal = "ERR " + errReadBrokeOff + err.Error()
+		out.refusal = fmt.Sprintf(verdict.ReadBrokeOffFormat, err)
 	default:
-		out.refusal = "CLUSTERDOWN " + errReadBrokeOff + err.Error()
+		out.refusal = "CLUSTERDOWN the read was forwarded, but its reply broke off; try again: " + err.Error()
 	}
 	req.away = true
 	req.Stats.Forwarded()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/cold"
 	"diskv/kv"
 	"diskv/paxos"
@@ -239,8 +240,7 @@ func (m *Member) noRoom() string {
 	if least > m.Options.MinFreeBytes {
 		purpose += ", and space for cleaning value files"
 	}
-	return fmt.Sprintf("MISCONF the disk of %s has less than %d bytes free (%s): writes that need more are refused until space is free",
-		disk, least, purpose)
+	return fmt.Sprintf(verdict.LowDiskOfMemberFormat, disk, least, purpose)
 }
 
 // noLeader returns the error for a command that has waited for a leader in vain.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/replica"
 	"diskv/server/internal/command"
 )
@@ -33,7 +34,7 @@ func (w *Replies) endIfMuted(reply []byte) {
 	if !w.mute.silent || !settle.IsOwnError(reply) || w.conn.Closed() {
 		return
 	}
-	if settle.IsFullMemory(reply) && w.hasMaxmemory() {
+	if verdict.AtMaxmemory.HasReply(reply) && w.hasMaxmemory() {
 		return
 	}
 	w.member.Node.Logger().Warn("a command has failed under CLIENT REPLY OFF or SKIP, so its connection was closed",

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
@@ -194,7 +195,7 @@ func (e *executor) answer(req *request, now time.Duration) {
 		w.refuse(&req.Request, e.redirect(&req.Request, e.awaitDestination(&req.Prepared, true)))
 		return
 	case settle.RefuseOverloaded:
-		w.refuse(&req.Request, req.errorFor(route.Overloaded))
+		w.refuse(&req.Request, req.errorFor(verdict.Overloaded))
 		return
 	case settle.RefuseNoLeader:
 		w.refuse(&req.Request, req.errorFor(e.member.noLeader()))

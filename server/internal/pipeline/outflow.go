@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
 	"diskv/server/internal/readers"
@@ -85,7 +86,7 @@ func (o *outflow) step(memory int64) bool {
 	err := o.reader.Reserve(memory, o.wanted)
 	switch {
 	case errors.Is(err, readers.ErrTooLarge):
-		o.refusal = fmt.Sprintf("OOM the read needs more than %d bytes of working memory: ask for less at once, or raise --max-memory", o.member.readers.Most())
+		o.refusal = fmt.Sprintf(verdict.ReadExceedsMemoryFormat, o.member.readers.Most())
 	case err != nil:
 		o.refusal = errReadEnded
 	default:
@@ -122,10 +123,10 @@ func (o *outflow) stage() (refusal string) {
 	case o.source == owedLink:
 		o.out.SetUnsent(o.out.Len())
 		if !o.out.FitsReads(0) {
-			return readLacksMemory
+			return verdict.ReadLacksMemory
 		}
 	case o.out.Len()-o.start > maxUnstaged:
-		return riderLost
+		return verdict.RiderLost
 	}
 	return ""
 }
@@ -173,7 +174,7 @@ func (o *outflow) wanted() bool {
 func (o *outflow) end(req *request) {
 	failed := true
 	if o.source == rider && o.refusal == errReadEnded {
-		o.refusal = riderLost
+		o.refusal = verdict.RiderLost
 	}
 	if o.staged && !o.left && o.refusal != "" {
 		o.out.Rewind(o.mark)

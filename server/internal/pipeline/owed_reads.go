@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/replica"
 	"diskv/server/internal/conn"
 )
@@ -15,10 +16,7 @@ import (
 // readPatience is the time for which such a read waits for other clients. They may never read.
 const readPatience = 10 * time.Second
 
-const readLacksMemory = "ERR this read was not executed, because slow clients hold the memory for replies: " +
-	"send it again, in a pipeline without writes"
-
-var errReadLacksMemory = resp.AppendError(nil, readLacksMemory)
+var errReadLacksMemory = resp.AppendError(nil, verdict.ReadLacksMemory)
 
 // admitRead takes the reply to an executed query, and returns it, a deferral or an error. It runs on the event loop.
 func (b *batch) admitRead(reply replica.Reply) replica.Reply {

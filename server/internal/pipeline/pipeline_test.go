@@ -11,7 +11,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
-	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -190,7 +190,7 @@ func TestNoForwardedWriteChangesTheKeyOfAFailedRead(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.send("HGET k -IOERR", "DEL other", "DEL k", "GET k", "HGET list -WRONGTYPE", "DEL list")
-		require.Equal(t, "-IOERR x +other -"+settle.ErrUnread+" +k -WRONGTYPE x +list", w.received())
+		require.Equal(t, "-IOERR x +other -"+verdict.Unread+" +k -WRONGTYPE x +list", w.received())
 		require.False(t, w.AwaitMore(), "the client has fallen silent")
 		w.send("DEL k")
 		require.Equal(t, "+k", w.received())
@@ -313,7 +313,7 @@ func TestNothingBeginsAfterAKill(t *testing.T) {
 
 func TestOnlyALackOfMemoryDiscardsAForwardedTransaction(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		for code, prefix := range map[string]string{"OOM": session.ErrDiscarded, "MOVED": "", "TRYAGAIN": "", "UNKNOWNRESULT": ""} {
+		for code, prefix := range map[string]string{"OOM": verdict.Discarded, "MOVED": "", "TRYAGAIN": "", "UNKNOWNRESULT": ""} {
 			w := newWorld(t)
 			w.send("MULTI", "SET k -"+code, "EXEC")
 			require.Equal(t, "+QUEUED -"+prefix+code+" x", w.received())

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -126,7 +127,7 @@ func (p *Pipeline) refuseLateSubscription(tx *session.Transaction) (refusal stri
 		}
 		notifies := q.Spec.Flags&kv.PubSub == 0 && (q.Request.Write && ofWrites || q.Request.Keyed && ofReads)
 		if notifies && t.events > 0 || t.reachedBy(q, p.session.Broker.Match) {
-			return session.ErrDiscarded + "'" + q.Spec.Name + "' may publish to a subscription that this transaction changes only at its end: " +
+			return verdict.Discarded + "'" + q.Spec.Name + "' may publish to a subscription that this transaction changes only at its end: " +
 				"subscribe or unsubscribe before MULTI, or send that command after EXEC"
 		}
 	}

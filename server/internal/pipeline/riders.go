@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -21,10 +22,7 @@ import (
 // Package settle decides whether the reply of a rider counts, and whether it may run again.
 
 // errRiderLost invites no retry, because a library would repeat the writes too.
-var errRiderLost = resp.AppendError(nil, riderLost)
-
-const riderLost = "ERR this read was not executed, but a later write of its pipeline may have been, " +
-	"so the state that it should show is gone: send the read again"
+var errRiderLost = resp.AppendError(nil, verdict.RiderLost)
 
 // carries reports whether the batch is one of writes that takes a read or a publication.
 func (b *batch) carries(req *command.Request, kind batchKind) bool {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/allkeys"
 	"diskv/server/internal/command"
 )
@@ -59,8 +60,6 @@ func (e *executor) completeComposed(req *command.Request, reply resp.Value) {
 	e.replies.flushIfLarge()
 }
 
-const errLeftCluster = "ERR this group has left its cluster and has no keys: reload the slot map, or connect to another group"
-
 // asksDrainedGroup reports whether a request lists or flushes the keys of a group that has left its cluster. A job that sends
 // only such commands gets no MOVED, and would never learn that its slot map is outdated. Pollers call it, so it must not block.
 func (e *executor) asksDrainedGroup(req *command.Request) bool {
@@ -84,10 +83,6 @@ func (e *executor) asksDrainedGroup(req *command.Request) bool {
 func (e *executor) mayMissShards(req *command.Request) bool {
 	return req.OnAllKeys() && !e.session.Forwarded && len(e.member.Router.View().Moving) > 0
 }
-
-// errFlushDuringMove invites no retry, because the client's slot map would then be outdated.
-const errFlushDuringMove = "ERR shards of this group are moving, and their keys would survive a flush of each group: " +
-	"other groups may have flushed; repeat it when diskvctl status shows no move"
 
 // executeBesideMoves executes a request for which mayMissShards holds.
 func (e *executor) executeBesideMoves(req *command.Request) {
@@ -127,7 +122,7 @@ func (e *executor) awaitMoves(req *command.Request) (refusal string) {
 	defer e.noteStall(begun)
 	if flushes(req) {
 		if ended := e.member.moves.AwaitEnd(); !ended {
-			return errFlushDuringMove
+			return verdict.FlushDuringMove
 		}
 		return ""
 	}

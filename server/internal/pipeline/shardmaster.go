@@ -3,6 +3,7 @@ package pipeline
 import (
 	"fmt"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
@@ -46,7 +47,7 @@ func (m *Member) holdsNoData(args [][]byte) string {
 	} else if g, ok := c.Group(c.Owner[p.Shard]); p.Keyed && ok {
 		where = fmt.Sprintf("shard %d is with group %d at %s", p.Shard, g.ID, g.Servers[0])
 	}
-	return "ERR this is a shardmaster, which holds no keys: " + where
+	return fmt.Sprintf(verdict.ShardmasterFormat, where)
 }
 
 // answerFixed answers a query for a numbered config, if this member has the config.

@@ -63,7 +63,7 @@ func (s *stop) noteRequest(req *command.Request, reply []byte) {
 	switch {
 	case req.OnlyReads():
 		s.NoteRead(&req.Prepared, reply, now)
-	case !settle.FailsLikeARead(reply):
+	case !verdict.FailsLikeARead.HasReply(reply):
 	case req.Spec != nil && req.Spec.RunsScript():
 		s.NoteRead(settle.DeclaredKeys(req.Command.Args), reply, now)
 	default:
@@ -94,7 +94,7 @@ func (s *stop) refusal(req *command.Request) string {
 // refusalElsewhere is refusal for a request that goes to another member. After the error for a moving shard that holds for reads
 // too, because each could wait anew.
 func (s *stop) refusalElsewhere(req *command.Request) string {
-	if invitation := s.Invitation(); verdict.AwaitsShard(invitation) {
+	if invitation := s.Invitation(); verdict.AwaitsShard.Has(invitation) {
 		return invitation
 	}
 	return s.refusal(req)

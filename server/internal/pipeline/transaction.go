@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 	"diskv/server/internal/session"
@@ -148,7 +149,7 @@ func (p *Pipeline) Exec() {
 	p.session.EndTransaction()
 	var refusal string
 	if err != nil {
-		refusal = session.ErrDiscarded + "IOERR " + err.Error()
+		refusal = verdict.Discarded + "IOERR " + err.Error()
 	} else if tx.Has.Subscription && !tx.Failed {
 		refusal = p.refuseLateSubscription(&tx)
 	}
@@ -173,7 +174,7 @@ func (p *Pipeline) Exec() {
 	case tx.Failed:
 		p.replies.Fail(errAborted)
 	case full:
-		p.replies.Fail(session.ErrDiscarded + kv.OutOfMemory)
+		p.replies.Fail(verdict.Discarded + kv.OutOfMemory)
 	case tx.Count == 0 && len(tx.Watched) == 0:
 		p.traceQueue(&tx)
 		p.assemble(&tx, nil)
@@ -306,7 +307,7 @@ func (p *Pipeline) assemble(tx *session.Transaction, replies []byte) {
 // refusalFor returns an error of the store as the client gets it. An EXEC that lacks memory is discarded, as in Redis.
 func refusalFor(req *request, refusal string) string {
 	if req.Step && req.Spec == command.Transaction && strings.HasPrefix(refusal, "OOM ") {
-		return session.ErrDiscarded + refusal
+		return verdict.Discarded + refusal
 	}
 	return refusal
 }

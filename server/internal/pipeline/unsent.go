@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/replica"
 	"diskv/server/config"
@@ -61,8 +62,7 @@ func (u *unsentReplies) turn(r *replica.Replica, pool *conn.Pool) {
 // cannot be refused, so writes that return values wait in parked then.
 func (u *unsentReplies) overdrawn() bool { return int64(u.allow.Bytes)-u.writtenOff <= -u.granted }
 
-var writeLacksMemory = resp.AppendError(nil, "ERR this command was not executed, because slow clients hold the memory for replies, "+
-	"and the disk has no space for these: free disk space, or use CLIENT KILL on the clients with the largest omem")
+var writeLacksMemory = resp.AppendError(nil, verdict.WriteLacksMemory)
 
 // park lets a batch wait for memory. Replies that are stuck may never leave, so a write that waits for them gets an error
 // after readPatience, and so do the later writes of its batch.
@@ -81,8 +81,7 @@ func (u *unsentReplies) park(b *batch) {
 	b.wake(0)
 }
 
-var replyDropped = resp.AppendError(nil, "ERR the command was executed, but the replies of its pipeline take too much memory: "+
-	"send fewer such commands at once, or raise --max-memory")
+var replyDropped = resp.AppendError(nil, verdict.ReplyDropped)
 
 // admit takes the reply of a write, and returns it or an error. earlier is the size of the replies
 // before it in its batch. They leave together, so a congestion cannot make room among them.

@@ -3,11 +3,11 @@ package pipeline
 import (
 	"time"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/dispatch"
 	"diskv/server/node"
-	"diskv/server/route"
 )
 
 // waiter is one wait of a blocking call at this member. The client's goroutine cannot look at keys, and the event
@@ -179,7 +179,7 @@ func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 		b.logged = true
 		return data, ""
 	case outcome == replica.Overloaded && b.Ticket == 0:
-		return nil, route.Overloaded
+		return nil, verdict.Overloaded
 	case outcome == replica.NoLeader:
 		return nil, b.member.noLeader()
 	case w.timedOut && data == nil && (outcome == 0 || outcome == replica.Done):

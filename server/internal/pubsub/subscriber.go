@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/push"
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/resume"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/audience"
 	"diskv/kv"
 	"diskv/server/internal/mempool"
@@ -80,7 +81,7 @@ func (k Kind) Check(name []byte) (refusal string) {
 	case k == Patterns && len(name) > maxPattern:
 		return fmt.Sprintf("ERR a pattern of channels can have %d bytes at most", maxPattern)
 	case len(name) > maxChannel:
-		return fmt.Sprintf("ERR channel exceeds maximum allowed size (%d bytes)", kv.MaxKey)
+		return verdict.ChannelTooLarge
 	}
 	return ""
 }
@@ -100,7 +101,7 @@ func (b *Broker) Subscribe(s *Subscriber, kind Kind, names [][]byte, confirm fun
 	b.lock()
 	defer b.mu.Unlock()
 	if limit := b.memory.Limit(mempool.Subscriptions); b.memory.Used(mempool.Subscriptions)+size > limit {
-		return fmt.Sprintf("OOM the subscriptions at this member may take %d bytes: end some, or raise --max-memory", limit)
+		return fmt.Sprintf(verdict.SubscriptionsFullFormat, limit)
 	}
 	followsAt := 0
 	if len(s.Cursor) > 0 {

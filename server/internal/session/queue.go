@@ -6,6 +6,7 @@ import (
 	"iter"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/command"
 	"diskv/server/internal/mempool"
 )
@@ -43,9 +44,6 @@ const (
 	// spoolPart is the size from which the encoded commands go to the spool.
 	spoolPart = 64 << 10
 )
-
-const errQueuesFull = "OOM the open transactions of other clients have filled their memory, and the disk has no space for them: " +
-	"free disk space, or raise --max-memory"
 
 // Len returns the number of commands.
 func (q *Queue) Len() int { return q.spooled + len(q.commands) }
@@ -115,7 +113,7 @@ func (q *Queue) fit(memory *mempool.Pool, c Conn) (refusal string) {
 		return ""
 	}
 	if memory.Used(mempool.Transactions)-q.counted > memory.Most(mempool.Transactions) {
-		return errQueuesFull
+		return verdict.TransactionsFull
 	}
 	memory.Add(mempool.Transactions, lacking+smallTransaction)
 	q.counted += lacking + smallTransaction

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/verdict"
 	"diskv/server/internal/limits"
 	"diskv/server/internal/mempool"
 )
@@ -82,7 +83,7 @@ func TestAQueueIsRefusedOnlyWithoutMemoryAndDisk(t *testing.T) {
 	memory.Add(mempool.Transactions, 100<<20) // of other clients
 	require.Empty(t, fill(s, 1000))
 	w.spool.most = 1
-	require.Equal(t, errQueuesFull, fill(s, 1000))
+	require.Equal(t, verdict.TransactionsFull, fill(s, 1000))
 	require.Zero(t, w.spool.Len())
 	require.EqualValues(t, 100<<20, memory.Total())
 }

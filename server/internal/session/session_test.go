@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/acl"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/paxos"
@@ -138,6 +139,6 @@ func TestTransactionKeepsToOneShardAndToItsLimit(t *testing.T) {
 	require.Empty(t, s.Enqueue(parse("GET a"), 0))
 	require.Contains(t, s.Enqueue(parse("GET a"), 0), "2 commands at most")
 	require.Equal(t, 2, s.Info().Queued)
-	require.Contains(t, s.Abort(parse("EXEC now")), ErrDiscarded)
+	require.Contains(t, s.Abort(parse("EXEC now")), verdict.Discarded)
 	require.Zero(t, s.Tx.Memory())
 }

@@ -12,9 +12,6 @@ import (
 	"diskv/shard"
 )
 
-// ErrDiscarded precedes the reason for which EXEC is refused.
-const ErrDiscarded = "EXECABORT Transaction discarded because of: "
-
 // Transaction holds the queued commands and watched keys of a connection. Its memory
 // has the same limit as one command.
 type Transaction struct {
@@ -50,8 +47,6 @@ type databaseKey struct {
 
 // bytesPerArgument is the overhead of an argument.
 const bytesPerArgument = 32
-
-const errWatchesFull = "OOM the watched keys of all clients have filled their memory: watch fewer keys, or raise --max-memory"
 
 // Memory returns the approximate memory of the transaction in bytes, without its part in the spool.
 func (tx *Transaction) Memory() int { return tx.Queue.bytes + tx.watchBytes }
@@ -165,7 +160,7 @@ func (s *Session) Abort(cmd *command.Command) string {
 		if code, _, _ := strings.Cut(cmd.Refusal, " "); verdict.InvitesRetry(code) {
 			return cmd.Refusal
 		}
-		return ErrDiscarded + strings.TrimPrefix(cmd.Refusal, "ERR ")
+		return verdict.Discarded + strings.TrimPrefix(cmd.Refusal, "ERR ")
 	}
 	s.Tx.Failed = s.Tx.Open
 	return cmd.Refusal
@@ -196,7 +191,7 @@ func (s *Session) Unwatched(named [][]byte) (keys [][]byte, refusal string) {
 		}
 	}
 	if most := s.realm.Limits.Watched; len(tx.Watched)+len(keys) > most {
-		return nil, fmt.Sprintf("ERR a transaction can watch %d keys at most", most)
+		return nil, fmt.Sprintf(verdict.TooManyWatchedFormat, most)
 	}
 	return keys, ""
 }
@@ -211,7 +206,7 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	memory := tx.watchBytes + size + sizeOf(keys) + len(keys)*bytesPerArgument // with known
 	if memory > smallTransaction {
 		if added := s.realm.Memory.TryAdd(mempool.Watches, int64(memory)-tx.counted); !added {
-			return errWatchesFull
+			return verdict.WatchesFull
 		}
 		tx.counted = int64(memory)
 	}

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"log"
 
-	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/origin"
 	"diskv/kv"
 )
@@ -60,7 +60,7 @@ func recordReadsOfProxies(r *recorder) {
 	r.stamp.Owner = kv.OwnedByProxy
 	r.stamp.Seq = 1
 	r.stamp.Session = r.newSession(0)
-	r.counted(bound, "-"+relay.LongRead, "ZUNION 1 visitors")
+	r.counted(bound, "-"+verdict.LongRead, "ZUNION 1 visitors")
 	r.pass(0)
 
 	r.next.MemoryLimit = 16 << 20
@@ -70,7 +70,7 @@ func recordReadsOfProxies(r *recorder) {
 		r.pass(0)
 	}
 	r.stamp.Session = r.newSession(0)
-	r.counted(bound, "-"+relay.LongRead, "GETRANGE page 0 99999")
+	r.counted(bound, "-"+verdict.LongRead, "GETRANGE page 0 99999")
 }
 
 // recordOwedKeys logs pipelines that leave elements for a blocked client: behind an attempt that has found nothing, and behind one

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 )
 
@@ -95,7 +96,7 @@ func recordHeldReplies(r *recorder) {
 	r.once(alive, 1, "$", "GETEX large")
 	for _, wait := range []time.Duration{49 * time.Second, time.Second, 9 * time.Second, time.Second} {
 		r.pass(wait)
-		r.once(waiting, 1, "-"+relay.CannotHold, "GETEX large")
+		r.once(waiting, 1, "-"+verdict.CannotHold, "GETEX large")
 		r.expect(":0", "DISKV.REVOKE RENEW "+alive.String()+":1")
 		r.image()
 	}
@@ -108,7 +109,7 @@ func recordHeldReplies(r *recorder) {
 	r.next.MemoryLimit = 0
 	r.do("SETRANGE large 7000000 a")
 	r.once(r.newSession(0), 1, "*5", `EVAL "`+copies)
-	r.once(r.newSession(0), 1, "-"+relay.TooLargeToHold, `EVAL "redis.call('incr', 'n') `+copies)
+	r.once(r.newSession(0), 1, "-"+verdict.TooLargeToHold, `EVAL "redis.call('incr', 'n') `+copies)
 	r.expect("_", "GET n")
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 )
 
 // courier takes one message of the core at a time to the chosen member. It has its own connection, because the answer may take
@@ -33,7 +34,7 @@ func (s *Server) send(k *courier, address string, args [][]byte, take func(resp.
 
 // noteRefusal tells the core about a member that has not served a connection of the proxy's own. The caller has the lock.
 func (s *Server) noteRefusal(address string, reply resp.Value) {
-	if reply.Kind == 0 || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte("ERR max number of clients")) {
+	if reply.Kind == 0 || reply.Err() != nil && bytes.HasPrefix(reply.Str, []byte(verdict.TooManyClients)) {
 		s.core.Members().Refused(address)
 	}
 }

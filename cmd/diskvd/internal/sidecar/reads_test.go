@@ -6,8 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/redis/relay"
-	"diskv/internal/redis/settle"
+	"diskv/internal/redis/verdict"
 	"diskv/tests/support/inproc"
 )
 
@@ -55,7 +54,7 @@ func TestNoWriteBehindTheProxyDeletesADamagedValueUnread(t *testing.T) {
 		r.RotValue(0, "k1")
 		r.Stop(0)
 		r.Run(0) // with an empty cache
-		a, refused := r.connect(), "-"+settle.ErrUnread+"\r\n"
+		a, refused := r.connect(), "-"+verdict.Unread+"\r\n"
 		require.Regexp(r.t, "^-IOERR .*\r\n"+refused+":1\r\n$", a.do("GET k1; DEL k1; INCR n"))
 		require.Regexp(r.t, "^:2\r\n-IOERR .*\r\n"+refused+":3\r\n$", a.do("INCR n; GET k1; DEL k1; INCR n"))
 		require.Regexp(r.t, "^-IOERR .*\r\n\\+OK\r\n\\+QUEUED\r\n"+refused+"$", a.do("GET k1; MULTI; DEL k1; EXEC"))
@@ -66,7 +65,7 @@ func TestNoWriteBehindTheProxyDeletesADamagedValueUnread(t *testing.T) {
 func TestAMemberRefusesARelayBehindALongReadUntilItResumes(t *testing.T) {
 	scenario(t, 3, func(r *rig, admin *app) {
 		admin.check(fillVisitors, "$-1")
-		refused := "-" + relay.LongRead + "\r\n"
+		refused := "-" + verdict.LongRead + "\r\n"
 		for _, address := range r.Addrs {
 			a, first := beginRelay(r.t, address)
 			_, second := beginRelay(r.t, address)

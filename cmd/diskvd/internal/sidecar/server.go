@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
@@ -269,7 +270,7 @@ func (s *Server) accept(l net.Listener) {
 		if c := s.admit(socket); c != nil {
 			s.tasks.Go(c.serve)
 		} else {
-			_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n"))
+			_, _ = socket.Write([]byte("-" + verdict.TooManyClients + "\r\n"))
 			_ = socket.Close()
 		}
 	}
