@@ -264,7 +264,7 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 	}
 	c.Budget, c.FewReplicas = &s.budget, cmd.FewReplicas
 	c.LowDisk = cmd.LowDisk
-	c.User = userAmong(s.setup.users, cmd)
+	c.User = userAmong(s.setup.Users, cmd)
 	c.Restricted = cmd.Restricts(c.User)
 	seed, seeded := cmd.Counts.Seed()
 	if seeded && c.Logged {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 )
@@ -13,9 +14,6 @@ import (
 // and one that overdraws it is undone, at the same point everywhere. A long command also pauses, so that its
 // member can still answer its peers.
 
-// maxTimeLimit is the largest command-time-limit, in ms.
-const maxTimeLimit = 3_600_000
-
 // resetBudget begins the budget of a command whose values have at most maxValue bytes.
 func (s *Store) resetBudget(spec *Spec, maxValue int) {
 	if !s.has(release.CommandTimeLimit) {
@@ -23,7 +21,7 @@ func (s *Store) resetBudget(spec *Spec, maxValue int) {
 		return
 	}
 	limit := s.timeLimit()
-	if spec.Name == evictCommand && s.has(release.EvictionBudget) { // the leader would propose it again and again
+	if spec.Name == eviction.CommandName && s.has(release.EvictionBudget) { // the leader would propose it again and again
 		limit = max(limit, work.MinBudget)
 	}
 	s.budget.Reset(limit)
@@ -31,7 +29,7 @@ func (s *Store) resetBudget(spec *Spec, maxValue int) {
 }
 
 // timeLimit returns command-time-limit as work.
-func (s *Store) timeLimit() int { return int(s.setup.settings.TimeLimit) * work.PerMilli }
+func (s *Store) timeLimit() int { return int(s.setup.Settings.TimeLimit) * work.PerMilli }
 
 // overdraft returns the error reply of a command that has overdrawn its budget.
 func (s *Store) overdraft() string {

@@ -65,7 +65,7 @@ func TestEveryCommandPausesWithinItsMemory(t *testing.T) {
 		s.RaiseLevel(release.Second)
 		s.LimitWorkingMemory(hostileMemory)
 		s.PauseEvery(pauseWork, measured.pause)
-		s.setup.settings.TimeLimit = max(*hostileLimit, 100)
+		s.setup.Settings.TimeLimit = max(*hostileLimit, 100)
 	}}
 	attacks(includes, func(name string, spec *Spec, args [][]byte) {
 		if *hostileLimit == 0 && strings.Count(name, "/") > 1 {

@@ -76,7 +76,7 @@ func BenchmarkBudgetPrices(b *testing.B) {
 				h.s.penalties, h.s.scripting.readPenalties, h.s.stall = program.Penalties{}, program.Penalties{}, stall{}
 				h.restock()
 				h.s.RaiseLevel(release.Current)
-				h.s.setup.settings.TimeLimit = limit.Milliseconds()
+				h.s.setup.Settings.TimeLimit = limit.Milliseconds()
 				start, before := processorTime(b), h.s.Work()
 				h.execute(spec, encoded)
 				took, nominal = took+processorTime(b)-start, nominal+nominalTime(h.s.Work()-before)

@@ -5,17 +5,19 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
+	"diskv/kv/internal/setup"
 	"diskv/kv/internal/types"
 )
 
 const databaseName = "diskv.db"
 
 // commands is the table of all commands.
-var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands, replication.Commands)...)
+var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands, replication.Commands, setup.Commands, eviction.Commands)...)
 
 // keyCommands are the commands that see only keys and their indexes.
 var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
@@ -42,9 +44,6 @@ var storeCommands = command.Group("server", []command.Entry{
 	{Name: "diskv.exec", Arity: -3, Flags: Write | DenyOOM | NoMulti | MovableKeys, Keys: command.OneKey("RW access update"),
 		Syntax: "@key #numwatched [(token watched-key)...] [(#numargs command [arg...])...]",
 		Group:  "transactions", Since: "0.1.0", Complexity: "Depends on the commands.", Summary: "Execute commands atomically if watched keys have not changed"},
-
-	{Name: evictCommand, Arity: -4, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: evictChosen,
-		Syntax: "#slot (#db victim)...", Since: "0.1.0", Complexity: "O(N)", Summary: "Evict the keys that the leader has chosen"},
 
 	{Name: "eval", Arity: -3, Flags: Write | command.Scripted, Keys: command.Keys{First: 3, Step: 1, Use: "RW access update"},
 		Run: eval, Reply: command.OneValue, Layout: command.Counted,
@@ -75,11 +74,6 @@ var storeCommands = command.Group("server", []command.Entry{
 	{Name: "spublish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, Keys: command.OneKey("not_key"), Run: publish,
 		Syntax: "shardchannel message",
 		Group:  "pubsub", Since: "7.0.0", Complexity: "O(N) for N receivers.", Summary: "Send a message to the subscribers of a shard channel"},
-	{Name: "diskv.acl", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: editUsers,
-		Syntax: "edit arg...",
-		Since:  "0.1.0", Complexity: "O(N) where N is the number of users.", Summary: "Change the users of the group; only members send it"},
-	{Name: "diskv.settings", Arity: -3, Flags: Write | command.NoData | Admin | NoScript | NoMulti, Run: changeSettings,
-		Syntax: "(name value)...", Since: "0.1.0", Complexity: "O(1)", Summary: "Change settings of the group"},
 
 	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
 		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,

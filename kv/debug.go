@@ -107,7 +107,7 @@ func (m *Image) AppendDescription(dst []byte, db uint8, key []byte) []byte {
 		return resp.AppendError(dst, command.ErrNoSuchKey)
 	}
 	return resp.AppendSimple(dst, fmt.Sprintf("Value at:0x0 refcount:1 encoding:%s serializedlength:%d lru:0 lru_seconds_idle:0 slot:%d",
-		types.Of(it.Kind()).Encoding(it, value.EncodingRules{Settings: &m.setup.settings, Level: m.level}), it.Length()-len(key), it.Changed()))
+		types.Of(it.Kind()).Encoding(it, value.EncodingRules{Settings: &m.setup.Settings, Level: m.level}), it.Length()-len(key), it.Changed()))
 }
 
 func (m *Image) get(number uint8, key []byte) (it keyspace.Item, ok bool) {

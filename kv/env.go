@@ -15,7 +15,7 @@ type storeEnv Store
 // connect lets a call run on the store, in a database.
 func (s *Store) connect(c *command.Call, db uint8) {
 	c.Env, c.Space, c.DBs, c.DB = (*storeEnv)(s), &s.space, &s.space.DBs, &s.space.DBs[db]
-	c.Settings = &s.setup.settings
+	c.Settings = &s.setup.Settings
 	c.Level = s.level
 	c.Lookups = &s.stats.lookups.present
 	c.Recent = &s.caches.estimates
@@ -86,19 +86,15 @@ func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) {
 }
 
 func (e *storeEnv) Use(c *command.Call, it keyspace.Item) (idle, counter int64) {
-	counter = frequency(&e.setup.settings, it, c.Now)
-	if c.InScript && e.caches.eviction.samples.shared { // nobody has asked the other members, and a key in use must not look idle
-		return 0, counter
-	}
-	return it.Idle(c.Now), counter
+	return e.caches.eviction.Use(c, &e.setup.Settings, it)
 }
 
 func (e *storeEnv) Notify(db uint8, class Events, event string, key []byte) {
-	e.publisher.notify(e.setup.settings.Events, db, class, event, key)
+	e.publisher.notify(e.setup.Settings.Events, db, class, event, key)
 }
 
 func (e *storeEnv) NotifyFields(db uint8, event string, key []byte, fields [][]byte) {
-	e.publisher.notifyFields(e.setup.settings.Events, db, event, key, fields)
+	e.publisher.notifyFields(e.setup.Settings.Events, db, event, key, fields)
 }
 
 func (e *storeEnv) Withholds(db uint8, key []byte) bool {

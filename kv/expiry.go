@@ -45,7 +45,7 @@ func (s *Store) reap(n int) {
 			continue
 		}
 		s.space.Remove(db, next.Shard, first.Item.Key())
-		s.publisher.notify(s.setup.settings.Events, db.Number, command.ExpiredEvents, "expired", first.Item.Key())
+		s.publisher.notify(s.setup.Settings.Events, db.Number, command.ExpiredEvents, "expired", first.Item.Key())
 	}
 	s.space.ResetDue(s.sessions.NextEnd())
 	s.tracer.removals(ByExpiry, 0)
@@ -94,7 +94,7 @@ func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used 
 	expired, _ := h.Expired(s.now())
 	n, used := h.Fields, 1 // the key goes in one step, whatever its size, unless events name the fields
 	var names [][]byte
-	named := s.setup.settings.Events.NameFields()
+	named := s.setup.Settings.Events.NameFields()
 	if expired < h.Fields || named {
 		n, used = 0, 0
 		for name := range h.Earliest(expired) {
@@ -110,13 +110,13 @@ func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used 
 	}
 	s.work += int64(used) * work.Key
 	s.space.Journal.ExpiredFields += n
-	s.publisher.notify(s.setup.settings.Events, db.Number, command.FieldEvents, "hexpired", key)
+	s.publisher.notify(s.setup.Settings.Events, db.Number, command.FieldEvents, "hexpired", key)
 	if len(names) > 0 {
-		s.publisher.notifyFields(s.setup.settings.Events, db.Number, "hexpired", key, names)
+		s.publisher.notifyFields(s.setup.Settings.Events, db.Number, "hexpired", key, names)
 	}
 	if n == h.Fields || s.indexes.AwaitsDeletion(db.Number, old) { // a drop would take the change for a write, and spare the key
 		s.space.Remove(db, id, key)
-		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
+		s.publisher.notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
 	} else {
 		it := keyspace.NewCollection(TypeHash, key, h.WithoutEarliest(n), old.Expiry())
 		copy(it.Piece.Access(), old.Piece.Access())

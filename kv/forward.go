@@ -10,15 +10,9 @@ import (
 // The setting keyspace-scope holds that, and travels between the groups like any other. Below [release.ClusterForward] the
 // option forward of each group is apart from it.
 
-// scopeSetting is the name of that setting.
-const scopeSetting = "keyspace-scope"
-
-// scopeCluster is its value in a cluster that forwards.
-const scopeCluster = 1
-
 // ClusterScope reports whether commands on all keys and keyspace events cover all groups of a cluster.
 func (s *Store) ClusterScope() bool {
-	return s.Sharded() && s.setup.settings.KeyspaceScope == scopeCluster
+	return s.Sharded() && s.setup.Settings.KeyspaceScope == setup.ScopeCluster
 }
 
 // ClusterForward returns the option forward of the group's cluster. Unless ok, the group follows its own option.
@@ -32,20 +26,14 @@ func ForwardCommand(forwards bool) *Command {
 	if forwards {
 		scope = "cluster"
 	}
-	return &Command{User: Member, Args: [][]byte{[]byte("DISKV.SETTINGS"), []byte(scopeSetting), []byte(scope)}}
+	return &Command{User: Member, Args: [][]byte{[]byte("DISKV.SETTINGS"), []byte(setup.ScopeSetting), []byte(scope)}}
 }
 
 // shareForward enters the option of a group with shards into the ledger, so that it overrides the flag of each group that joins.
-// The entry has the earliest date: it must not undo an operator's change that this group has yet to learn.
 func (s *Store) shareForward() {
-	if _, ofCluster := s.ClusterForward(); !ofCluster {
-		return
+	if _, ofCluster := s.ClusterForward(); ofCluster && s.shards.HoldsShards() {
+		s.setup.ShareScope(s.shards.Group())
 	}
-	if _, entered := s.setup.ledger.Find(setup.Setting, scopeSetting); entered || !s.shards.HoldsShards() {
-		return
-	}
-	scope := groupSettingNamed(scopeSetting).Format(s.setup.settings.KeyspaceScope)
-	s.setup.ledger.Add([]setup.Change{{Kind: setup.Setting, Name: scopeSetting, Value: scope, Date: 1, Group: s.shards.Group()}})
 }
 
 // errAllKeysInScript returns the refusal of a command on all keys in a script.

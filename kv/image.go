@@ -169,15 +169,8 @@ func (m *Image) Libraries() []string { return librarySources(m.programs) }
 func (m *Image) Scripts() int { return m.programs.Counts().Scripts }
 
 // HasUsers reports whether somebody has edited the users.
-func (m *Image) HasUsers() bool { return m.setup.users.Version != 0 }
+func (m *Image) HasUsers() bool { return m.setup.Users.Version != 0 }
 
 // ChangedSettings returns the names of the settings that differ from their initial values. It
 // omits those that each new group turns on by itself.
-func (m *Image) ChangedSettings() (names []string) {
-	for _, g := range GroupSettings {
-		if !g.isUnchosen(*g.field(&m.setup.settings)) {
-			names = append(names, g.Name)
-		}
-	}
-	return names
-}
+func (m *Image) ChangedSettings() []string { return m.setup.ChosenSettings() }

@@ -50,7 +50,7 @@ func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
 	}
 	awaits := false
 	if !o.ForDiskv && !o.WithoutKeys {
-		awaits, err = replication.AwaitsIndexes(m.indexes.Snapshot, &m.setup.settings, o.Absent)
+		awaits, err = replication.AwaitsIndexes(m.indexes.Snapshot, &m.setup.Settings, o.Absent)
 	}
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (m *Image) RDB(o RDBOptions) (_ *RDB, err error) {
 }
 
 // Dialect returns the setting rdb-dialect.
-func (s *Store) Dialect() rdb.Dialect { return rdb.Dialect(s.setup.settings.Dialect) }
+func (s *Store) Dialect() rdb.Dialect { return rdb.Dialect(s.setup.Settings.Dialect) }
 
 // Dialect returns the dialect of the file.
 func (f *RDB) Dialect() rdb.Dialect { return f.options.Dialect }

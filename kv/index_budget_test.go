@@ -58,7 +58,7 @@ func withIndex(t *testing.T) *hostile {
 	}
 	require.Equal(t, keys, h.s.Indexes()[0].Docs)
 	h.s.Begin(2, nanosPerMilli)
-	h.s.setup.settings.TimeLimit = 30
+	h.s.setup.Settings.TimeLimit = 30
 	return h
 }
 

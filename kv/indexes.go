@@ -53,7 +53,7 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 	dropSlot := s.indexes.NextDrop()
 	s.indexes.StepDrop(allowance, func(db *keyspace.Database, id shard.ID, key []byte) {
 		s.space.Remove(db, id, key)
-		s.publisher.notify(s.setup.settings.Events, db.Number, command.GenericEvents, "del", key)
+		s.publisher.notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
 	})
 	s.tracer.removals(ByIndexDrop, dropSlot)
 	s.commit()

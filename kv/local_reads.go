@@ -4,6 +4,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/search"
 )
 
@@ -11,7 +12,7 @@ import (
 // still answer a read if none of them touches its keys. Only the table of commands knows these keys.
 
 // LocalReads returns the setting local-reads. It is false while FT.DROPINDEX deletes in steps, because no command names those keys.
-func (s *Store) LocalReads() bool { return s.setup.settings.LocalReads != 0 && !s.indexes.Dropping() }
+func (s *Store) LocalReads() bool { return s.setup.Settings.LocalReads != 0 && !s.indexes.Dropping() }
 
 // OverestimateTime says whether the time of the following queries is only an upper bound. A query that would
 // show the time then has no answer, like one that meets a key which expires before it.
@@ -37,7 +38,7 @@ type leasedReads struct {
 // maxFootprint is the number of arguments from which a question to the leader costs less than a look at the keys.
 const maxFootprint = 4096
 
-var evictSpec, _ = commands.Lookup([]byte(evictCommand))
+var evictSpec, _ = commands.Lookup([]byte(eviction.CommandName))
 
 func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named bool) {
 	cmd := &l.decoded
@@ -50,7 +51,7 @@ func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named b
 	case refusal != "":
 		return false
 	case r.Spec == evictSpec:
-		for i := firstVictim + 1; i < len(cmd.Args); i += 2 {
+		for i := eviction.FirstVictim + 1; i < len(cmd.Args); i += 2 {
 			visit(cmd.Args[i])
 		}
 		return true

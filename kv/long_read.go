@@ -223,7 +223,7 @@ type viewEnv struct {
 
 func (s *Store) newViewEnv() viewEnv {
 	s.caches.drawn++
-	return viewEnv{settings: s.setup.settings, sharded: s.Sharded(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
+	return viewEnv{settings: s.setup.Settings, sharded: s.Sharded(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
 }
 
 func (e *viewEnv) Sharded() bool              { return e.sharded }
@@ -314,7 +314,7 @@ func (s *Store) Settle(notes *ReadNotes) {
 	pending := s.publisher.pending
 	s.publisher.pending = nil
 	for _, e := range notes.events {
-		s.publisher.notify(s.setup.settings.Events, e.db, e.class, e.name, e.key)
+		s.publisher.notify(s.setup.Settings.Events, e.db, e.class, e.name, e.key)
 	}
 	for p := range work.PileOf(&s.publisher.pending).All() {
 		s.publisher.listener(*p)

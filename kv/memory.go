@@ -8,6 +8,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/sizing"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/shortage"
 )
@@ -58,11 +59,11 @@ func (s *Store) measure(m *shortage.Memory) {
 	m.Used = s.Memory()
 	m.Drain = s.drain
 	m.LeaderEvicts = s.LeaderEvicts()
-	m.CacheMoves = s.setup.settings.Policy != command.NoEviction && s.shards.MovingKeys() > 0
+	m.CacheMoves = s.setup.Settings.Policy != command.NoEviction && s.shards.MovingKeys() > 0
 	if !s.IgnoresCap() {
 		m.Cap = s.MemoryCap()
 	}
-	if s.setup.settings.ValuesOnDisk != 0 {
+	if s.setup.Settings.ValuesOnDisk != 0 {
 		m.ValuesOnDisk = true
 		m.Resident = m.Used - s.values.Spared()
 	}
@@ -74,7 +75,7 @@ func (s *Store) resident() int64 { return s.Memory() - s.values.Spared() }
 
 // capacity is limit in terms of [Store.Memory].
 func (s *Store) capacity() int64 {
-	if s.setup.settings.ValuesOnDisk == 0 {
+	if s.setup.Settings.ValuesOnDisk == 0 {
 		return s.limit()
 	}
 	room := sizing.Capacity(s.memoryLimit, s.Memory(), s.resident())
@@ -160,6 +161,6 @@ func (s *Store) DropKeys() {
 	s.indexes.Free()
 	s.values.Close()
 	s.caches.prefetch = prefetch{}
-	s.caches.eviction = evictor{}
+	s.caches.eviction = eviction.Evictor{}
 	s.caches.pins = pins{}
 }

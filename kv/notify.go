@@ -4,48 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )
-
-var eventSyntax = Syntax{eventParser(command.EventLetters, "Ag$lshzxeKEtmdnocaSTIV"), formatEvents}
-
-// eventParser returns the parser for A and the first of [command.EventLetters]. Its refusal lists them in Redis' order.
-func eventParser(known, listed string) func([]byte) (int64, string) {
-	return func(letters []byte) (int64, string) {
-		var e Events
-		for n, letter := range letters {
-			switch i := strings.IndexByte(known, letter); {
-			case n == maxSettingText || i < 0 && letter != 'A':
-				return 0, "Invalid event class character. Use '" + listed + "'."
-			case i < 0:
-				e |= command.UsualEvents
-			default:
-				e |= 1 << i
-			}
-		}
-		if e&command.UsualEvents == command.UsualEvents {
-			e &^= command.ArrayEvents // A includes it
-		}
-		return int64(e), ""
-	}
-}
-
-func formatEvents(value int64) string {
-	e := Events(value)
-	var letters []byte
-	if e&command.UsualEvents == command.UsualEvents {
-		letters, e = append(letters, 'A'), e&^command.UsualEvents
-	}
-	for _, letter := range []byte("g$lshzxetdanocKEmSTIV") {
-		if e&(1<<strings.IndexByte(command.EventLetters, letter)) != 0 {
-			letters = append(letters, letter)
-		}
-	}
-	return string(letters)
-}
 
 // notify publishes an event of a key, if the setting notify-keyspace-events wants its class.
 func (p *publisher) notify(wanted Events, db uint8, class Events, event string, key []byte) {
@@ -91,4 +53,4 @@ func (p *publisher) notifyFields(wanted Events, db uint8, event string, key []by
 }
 
 // NotifiesKeyspace reports whether notify-keyspace-events selects any event.
-func (s *Store) NotifiesKeyspace() bool { return s.setup.settings.Events != 0 }
+func (s *Store) NotifiesKeyspace() bool { return s.setup.Settings.Events != 0 }

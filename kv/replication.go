@@ -35,11 +35,11 @@ func (m *Image) EndFeed() { m.feed = replication.FeedImage{} }
 
 // ReplicatesMessages reports whether the feed wants the messages of plain PUBLISH and SPUBLISH commands.
 func (s *Store) ReplicatesMessages() bool {
-	return s.feed.WantsMessages(&s.replicaOf, s.level, &s.setup.settings)
+	return s.feed.WantsMessages(&s.replicaOf, s.level, &s.setup.Settings)
 }
 
 // ReplicaModules returns the features of the modules in the setting replica-modules.
-func (s *Store) ReplicaModules() rdb.Features { return replication.Modules(&s.setup.settings) }
+func (s *Store) ReplicaModules() rdb.Features { return replication.Modules(&s.setup.Settings) }
 
 // Source returns the state of REPLICAOF. The caller must only read it.
 func (s *Store) Source() *upstream.State { return &s.replicaOf.State }
@@ -75,14 +75,14 @@ func (e *storeEnv) Replication() (*replication.Feed, *replication.Link, replicat
 func (s *Store) feedFacts() replication.Facts {
 	return replication.Facts{
 		Level: s.level, Now: s.now(), WallOffset: s.wallOffset, WorkingMemory: s.workingMemory,
-		Settings: &s.setup.settings, Programs: s.programs, Indexes: s.indexes.Present(),
+		Settings: &s.setup.Settings, Programs: s.programs, Indexes: s.indexes.Present(),
 	}
 }
 
 // commitFeed appends the effects since the last commit, if the feed is on.
 func (s *Store) commitFeed() {
 	if s.feed.On() {
-		s.work += s.feed.Commit(s.programs, s.setup.settings.FeedBacklog)
+		s.work += s.feed.Commit(s.programs, s.setup.Settings.FeedBacklog)
 	}
 }
 
@@ -136,7 +136,7 @@ func (t *sourceTarget) Pause() (going bool) {
 type stagedCopy struct{ *Store }
 
 func (c stagedCopy) Resident() int64 {
-	if c.setup.settings.ValuesOnDisk == 0 {
+	if c.setup.Settings.ValuesOnDisk == 0 {
 		return c.Memory()
 	}
 	return c.Memory() - c.space.Spillable.Spared()
@@ -166,12 +166,12 @@ func (h linkHost) NewCopy() replication.Copy {
 func (h linkHost) Stage(staged replication.Copy, fill func(replication.Target)) {
 	s, into := h.store, staged.(stagedCopy).Store
 	into.level = s.level
-	into.setup.settings = s.setup.settings
+	into.setup.Settings = s.setup.Settings
 	into.workingMemory = s.workingMemory
 	into.space.Slot = s.space.Slot
 	into.logTime = s.logTime
 	into.wallOffset = s.wallOffset
-	into.setup.settings.Events = 0
+	into.setup.Settings.Events = 0
 	into.indexLimits.group = (*storeEnv)(s)
 	if s.has(release.GrownValues) && s.workingMemory > 0 { // the header of a filter allocates all layers at once
 		into.workingMemory = max(s.workingMemory, s.memoryLimit-s.resident())

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/setup"
 	"diskv/kv/internal/work"
 )
 
@@ -56,7 +57,7 @@ func infoInScript(c *command.Call) {
 	}
 	c.Spend(work.Key * (len(c.Args) - 1))
 	section("Server", "redis_version:%v\r\nserver_name:diskv\r\nredis_mode:%s\r\nserver_mode:%[2]s\r\n", s.RedisVersion(), mode)
-	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", s.Memory(), s.capacity(), policyNames[s.setup.settings.Policy])
+	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", s.Memory(), s.capacity(), setup.PolicyName(s.setup.Settings.Policy))
 	section("Replication", "role:%s\r\n", role)
 	section("Cluster", "cluster_enabled:%d\r\n", sharded)
 	if section("Keyspace", "") {

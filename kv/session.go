@@ -143,7 +143,7 @@ func (s *Store) mustRemember(cmd *Command, spec *Spec, reply []byte) bool {
 	case cmd.Owner == OwnedByMembers && len(reply) <= session.SmallReply:
 		return true
 	}
-	u := userAmong(s.setup.users, cmd)
+	u := userAmong(s.setup.Users, cmd)
 	return u.Unrestricted() || changesFunctions(spec) || slices.ContainsFunc(writeCommands, func(w writeCommand) bool {
 		s.work += work.Rule
 		return s.has(w.level) && u.MayWriteWith(&w.Command, w.keyed)

@@ -51,7 +51,7 @@ func (s *Store) ShardIntake(room int64) ShardIntake {
 // HeapForShards returns the heap that arriving shards may really take, or 0 for no bound. roomByFlags is room before heavy data
 // has lowered it. A cache evicts for such data, and values on disk give way to it.
 func (s *Store) HeapForShards(room, roomByFlags int64) int64 {
-	if s.setup.settings.ValuesOnDisk != 0 || s.ShardIntake(room).Evicts {
+	if s.setup.Settings.ValuesOnDisk != 0 || s.ShardIntake(room).Evicts {
 		return 0
 	}
 	return sizing.FreeHeap(roomByFlags, room, s.Memory())
@@ -64,8 +64,8 @@ func (s *Store) ShardHeap(id shard.ID) int64 { return s.shards.Heap(id) }
 func (s *Store) NewGroupIntake() ShardIntake {
 	const anyGroup = 1
 	empty := NewSharded(anyGroup)
-	empty.setup.settings.MaxMemory = s.setup.settings.MaxMemory
-	empty.setup.settings.Policy = s.setup.settings.Policy
+	empty.setup.Settings.MaxMemory = s.setup.Settings.MaxMemory
+	empty.setup.Settings.Policy = s.setup.Settings.Policy
 	return empty.ShardIntake(0)
 }
 
@@ -77,7 +77,7 @@ func (s *Store) freeBy(room int64, formula func(limit, used int64) int64) ShardS
 		}
 		return formula(limit, used)
 	}
-	if s.setup.settings.ValuesOnDisk == 0 {
+	if s.setup.Settings.ValuesOnDisk == 0 {
 		return ShardSize{Whole: min(free(room, s.Memory()), free(s.MemoryCap(), s.Memory())), Resident: shortage.Unlimited}
 	}
 	return ShardSize{Whole: free(s.MemoryCap(), s.Memory()), Resident: free(room, s.resident())}

@@ -12,6 +12,7 @@ import (
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/setup"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
 	"diskv/shard"
@@ -78,7 +79,7 @@ func (s *Store) applyMigration(encoded []byte) (refusal string) {
 		s.work += cost
 	}
 	if before == 0 && c.Founds() && s.shards.ConfigNum() == 1 && s.shards.Config().Held(s.shards.Group()) > 0 {
-		s.shareEdits(s.setup.foundingEdits())
+		s.work += s.setup.FoundCluster(s.setupFacts())
 	}
 	s.sharePrograms() // at the first config
 	s.shareForward()
@@ -91,7 +92,7 @@ func (s *Store) convert(c *sharding.Command) (refusal string) {
 	if converted {
 		s.stats.clusterCheck = clusterCheck{}
 		if s.has(release.KeyspaceScope) && !s.has(release.ClusterForward) {
-			s.setup.settings.KeyspaceScope = scopeCluster // its clients know of no groups
+			s.setup.Settings.KeyspaceScope = setup.ScopeCluster // its clients know of no groups
 		}
 		s.observers.waiters.reviewAll() // some are refused now
 	}

@@ -20,7 +20,7 @@ type state struct {
 	wallOffset int64 // ms: wall time minus log time, of the last batch; an image needs it only for dates in an RDB
 
 	options   groupopt.Stored
-	setup     groupSetup
+	setup     setup.Group
 	stall     stall
 	penalties program.Penalties // of logged scripts
 	scripts   scriptState
@@ -53,15 +53,15 @@ func init() {
 		},
 	}, {
 		kinds: []byte{image.Users},
-		bytes: func(s *Store) int64 { return s.setup.users.Bytes() },
-		write: func(m *Image, w *image.Writer) { m.setup.writeUsers(w) },
-		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.setup.readUsers(in, count) },
+		bytes: func(s *Store) int64 { return s.setup.Users.Bytes() },
+		write: func(m *Image, w *image.Writer) { m.setup.WriteUsers(w) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.setup.ReadUsers(in, count) },
 	}, {
 		kinds: []byte{image.Settings},
-		write: func(m *Image, w *image.Writer) { m.setup.writeSettings(w) },
+		write: func(m *Image, w *image.Writer) { m.setup.WriteSettings(w) },
 		read: func(r *restorer, in *wire.Reader, count uint32) {
 			expect(in, r.store.programs.Bytes() == 0)
-			r.store.setup.readSettings(in, count, r.records.Level)
+			r.store.setup.ReadSettings(in, count, r.records.Level)
 		},
 	}, {
 		kinds: []byte{image.Penalties}, since: release.ScriptPenalties,
@@ -97,11 +97,9 @@ func init() {
 		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.feed.Read(in, count, r.store.feedFacts()) },
 	}, {
 		kinds: []byte{image.Setup}, since: release.SharedSetup,
-		bytes: func(s *Store) int64 { return s.setup.ledger.Bytes() },
-		write: func(m *Image, w *image.Writer) { w.Records(m.setup.ledger.Records) },
-		read: func(r *restorer, in *wire.Reader, count uint32) {
-			r.store.setup.ledger.ReadRecord(in, count, func(c *setup.Change) bool { return validChange(c, r.store.level) })
-		},
+		bytes: func(s *Store) int64 { return s.setup.Ledger.Bytes() },
+		write: func(m *Image, w *image.Writer) { w.Records(m.setup.Ledger.Records) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.setup.ReadLedger(in, count, r.store.level) },
 	}, {
 		kinds: []byte{image.Tombstones}, since: release.Tombstones,
 		bytes: func(s *Store) int64 { return s.space.Tombstones.Bytes() },
@@ -160,13 +158,13 @@ func (s *Store) RaiseLevel(l release.Level) {
 		return
 	}
 	if s.logTime == 0 {
-		setDefaults(&s.setup.settings, l)
+		s.setup.SetDefaults(l)
 	}
 	if l >= release.Tombstones && !s.has(release.Tombstones) {
 		s.space.BeginTombstones()
 	}
 	if l >= release.MessagesAfterUpgrades && !s.has(release.MessagesAfterUpgrades) {
-		s.setup.turnOnReplicatePublish()
+		s.setup.TurnOnReplicatePublish()
 	}
 	s.level = l
 	s.caches.reads.forget()

@@ -7,11 +7,13 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
+	"diskv/kv/internal/setup"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
@@ -93,7 +95,7 @@ type caches struct {
 	prefetch  prefetch
 	reads     readTemplates
 	scans     cursor.Scans
-	eviction  evictor
+	eviction  eviction.Evictor
 	pins      pins
 	drawn     uint64 // sources of random numbers for queries so far
 }
@@ -113,7 +115,7 @@ func NewSharded(group shard.GroupID) *Store {
 
 func newStore(group shard.GroupID) *Store {
 	s := &Store{
-		state:     state{level: release.Initial, setup: newGroupSetup(), programs: program.NewSet()},
+		state:     state{level: release.Initial, setup: setup.NewGroup(), programs: program.NewSet()},
 		space:     keyspace.NewSpace(),
 		sessions:  session.NewTable(),
 		scripting: scripting{commands: scriptCommands},

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/search"
@@ -223,7 +224,7 @@ func (s *Store) Trace(report func(*Effect)) {
 		s.space.Watch(oldEntries{&s.tracer})
 		s.space.Journal.Note = s.tracer.note
 	}
-	s.tracer = tracer{store: s, report: report, indexes: s.indexes.Present(), programs: s.programs, users: s.setup.users, settings: s.setup.settings}
+	s.tracer = tracer{store: s, report: report, indexes: s.indexes.Present(), programs: s.programs, users: s.setup.Users, settings: s.setup.Settings}
 }
 
 // TraceUnchanged makes a store that has a [Store.Trace] also report the existing keys that a logged write was to change, and has left
@@ -279,7 +280,7 @@ func (t *tracer) attribute(copied Command, a *admission) {
 	switch cmd := &copied; {
 	case cmd.FromSource:
 		t.emit(t.journaled(Effect{Cause: BySource, Command: cmd}))
-	case a.Spec.Name == evictCommand:
+	case a.Spec.Name == eviction.CommandName:
 		t.removals(ByEviction, 0)
 	default:
 		e := Effect{Cause: ByClient, Command: cmd}
@@ -366,10 +367,10 @@ func (t *tracer) journaled(e Effect) Effect {
 	s := t.store
 	e.net = s.space.Net()
 	e.Indexes = t.indexes.ChangesTo(s.indexes.Present())
-	if t.users != s.setup.users {
+	if t.users != s.setup.Users {
 		e.Others = append(e.Others, "users")
 	}
-	if t.settings != s.setup.settings {
+	if t.settings != s.setup.Settings {
 		e.Others = append(e.Others, "settings")
 	}
 	if t.programs != s.programs {
@@ -380,8 +381,8 @@ func (t *tracer) journaled(e Effect) Effect {
 	}
 	t.indexes = s.indexes.Present()
 	t.programs = s.programs
-	t.users = s.setup.users
-	t.settings = s.setup.settings
+	t.users = s.setup.Users
+	t.settings = s.setup.Settings
 	return e
 }
 

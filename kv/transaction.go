@@ -9,7 +9,13 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
+
+// groupEnv is what DISKV.WATCH needs of [command.Call.Env].
+type groupEnv interface{ Group() shard.GroupID }
+
+func (e *storeEnv) Group() shard.GroupID { return e.shards.Group() }
 
 // watch implements DISKV.WATCH key ... and returns a token of the present
 // state. It is only a query: a token from the middle of a slot would miss
@@ -25,7 +31,7 @@ func watch(c *command.Call) {
 		it, _ := c.DB.Get(c.ShardOf(key), key)
 		c.Exists(it) // a key or field that has just expired leaves before the watch begins
 	}
-	c.Out = resp.AppendBulkString(c.Out, request.Token{Group: storeOf(c).shards.Group(), Slot: c.Space.Slot, DB: c.DB.Number}.String())
+	c.Out = resp.AppendBulkString(c.Out, request.Token{Group: c.Env.(groupEnv).Group(), Slot: c.Space.Slot, DB: c.DB.Number}.String())
 }
 
 // transact executes a transaction. If a watched key may have changed, it

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/state/origin"
 	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
@@ -59,7 +60,7 @@ func (q *walkQuota) take(slot uint64) bool {
 	return q.used <= walksPerSlot
 }
 
-func (h *valuesHost) Enabled() bool  { return h.store.setup.settings.ValuesOnDisk != 0 }
+func (h *valuesHost) Enabled() bool  { return h.store.setup.Settings.ValuesOnDisk != 0 }
 func (h *valuesHost) HasStubs() bool { return h.store.has(release.ValuesOnDisk) }
 func (h *valuesHost) Memory() int64  { return h.store.Memory() }
 func (h *valuesHost) Bytes() int64   { return h.store.Bytes() }
@@ -269,7 +270,7 @@ func (d *declared) transaction(db *keyspace.Database, t *request.Transaction) {
 func (d *declared) command(db *keyspace.Database, spec *Spec, args [][]byte) {
 	switch {
 	case d.left == 0:
-	case spec.Name == evictCommand:
+	case spec.Name == eviction.CommandName:
 		d.victims(args)
 	case search.BeginsScan(spec):
 		d.firstStep(db, spec, args)
@@ -293,7 +294,7 @@ func (d *declared) victims(args [][]byte) {
 	if len(indexes) == 0 {
 		return
 	}
-	for i := firstVictim; i+1 < len(args) && d.left > 0; i += 2 {
+	for i := eviction.FirstVictim; i+1 < len(args) && d.left > 0; i += 2 {
 		d.left--
 		number, refusal := ParseDatabase(args[i], MaxDatabases, false)
 		if refusal != "" {
@@ -342,7 +343,7 @@ func (d *declared) keys(db *keyspace.Database, spec *Spec, args [][]byte) {
 
 // refuseEndOfValuesOnDisk returns the error for new settings under which the data would not fit into memory, or nothing.
 func refuseEndOfValuesOnDisk(s *Store, next *command.Settings) string {
-	ends := s.setup.settings.ValuesOnDisk != 0 && next.ValuesOnDisk == 0
+	ends := s.setup.Settings.ValuesOnDisk != 0 && next.ValuesOnDisk == 0
 	if !ends || s.memoryLimit == 0 || s.Memory() <= s.memoryLimit {
 		return ""
 	}

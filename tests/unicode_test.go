@@ -58,7 +58,7 @@ var caseUsers = map[string]int{
 	"kv/internal/types/stream/group.go":       1,
 	"kv/internal/types/zset/geo.go":           1,
 	"kv/publish.go":                           1,
-	"kv/settings.go":                          3,
+	"kv/internal/setup/syntax.go":             3,
 	"kv/internal/request/table.go":            1,
 	"kv/internal/request/transaction.go":      1,
 	"shard/master/prepare.go":                 5,

@@ -80,7 +80,6 @@ import (
 	"diskv/internal/state/switchover"
 	"diskv/internal/wire"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/setup"
 )
 
 // The kinds of records. 0 is invalid.
@@ -101,7 +100,7 @@ const (
 	Origin       = 16
 	Ledger       = 17
 	Changes      = 18
-	Setup        = setup.RecordKind
+	Setup        = 19
 	Penalties    = 21
 	Scripting    = 22
 	Source       = 24

@@ -6,6 +6,7 @@ import (
 
 	"diskv/internal/record"
 	"diskv/internal/wire"
+	"diskv/kv/internal/image"
 	"diskv/shard"
 )
 
@@ -25,9 +26,6 @@ import (
 //
 // Each record repeats the first three fields. The entries ascend by kind and name.
 const (
-	// RecordKind is the kind of these records.
-	RecordKind = 19
-
 	entryOverhead = 8 + 41
 	recordBytes   = 64 << 10 // after which a record is full
 	maxName       = 256
@@ -67,7 +65,7 @@ func (l *Ledger) Bytes() int64 {
 // Records passes the records of an image to add, and returns its first error.
 func (l *Ledger) Records(add func([]byte) error) error {
 	for rest := l.entries; len(rest) > 0; {
-		b, count := record.AppendHead(nil, RecordKind, 0), uint32(0)
+		b, count := record.AppendHead(nil, image.Setup, 0), uint32(0)
 		for _, n := range []uint64{l.version, uint64(l.clock), uint64(l.forgotten)} {
 			b = binary.LittleEndian.AppendUint64(b, n)
 		}

@@ -1,4 +1,4 @@
-// Package setup keeps the changes of users and settings that the groups of a cluster share.
+// Package setup has the users and the settings of a group, their commands, and the changes that the groups of a cluster share.
 //
 // Any group accepts an edit, and no two groups agree on anything. Without an exchange, a deleted user
 // would keep working at all groups but one. So each group keeps the last change of each user and setting

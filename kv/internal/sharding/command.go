@@ -53,7 +53,7 @@ const (
 //	jump         config u32 + bytes
 //	programs     changes u32 + bytes (package program); from feature level 0.2 on
 //	convert      config u32 + bytes, shardmasters u32 times: address u32 + bytes; from 0.2 on
-//	setup        users and settings u32 + bytes (kv/setup.go); from 0.2 on
+//	setup        users and settings u32 + bytes (kv/internal/setup/group.go); from 0.2 on
 //	shardmasters u32 times: address u32 + bytes; from 0.2 on
 //	setup changes changes u32 + bytes (package setup); from 0.3 on
 //	call off     config u64, from u64, floor u32; from 0.6 on

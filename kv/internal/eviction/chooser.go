@@ -1,11 +1,4 @@
-// Package victims chooses the keys that a leader evicts.
-//
-// Redis draws keys uniformly, and evicts the least valuable ones. A B-tree has no uniform draw, and neighbours
-// are no fair sample: they share a database, a tag or a prefix, and so their use. A single sweep would
-// evict an eighth of every run of hot keys. So many hands circle over all keys, each at its own speed.
-// Together they meet every key equally often, and in different places at any moment. The choice is local
-// to one member, and no part of the state.
-package victims
+package eviction
 
 import (
 	"cmp"
@@ -16,6 +9,12 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
+
+// Redis draws keys uniformly, and evicts the least valuable ones. A B-tree has no uniform draw, and neighbours
+// are no fair sample: they share a database, a tag or a prefix, and so their use. A single sweep would
+// evict an eighth of every run of hot keys. So many hands circle over all keys, each at its own speed.
+// Together they meet every key equally often, and in different places at any moment. The choice is local
+// to one member, and no part of the state.
 
 const (
 	hands = 24
@@ -28,18 +27,18 @@ const (
 	maxKeyBytes = 256 << 10
 )
 
-// Victim is a chosen key.
-type Victim struct {
+// victim is a chosen key.
+type victim struct {
 	keyspace.Item
 	DB    uint8
 	worth int64
 }
 
-// Chooser holds the hands. The zero value is ready.
-type Chooser struct {
+// chooser holds the hands. The zero value is ready.
+type chooser struct {
 	hands  []hand
 	chance *rand.Rand
-	drawn  []Victim
+	drawn  []victim
 }
 
 // hand is a place in the endless round over all candidates.
@@ -49,9 +48,9 @@ type hand struct {
 	from  *keyspace.Item // nil: the start of the shard
 }
 
-// Choose returns keys of about a number of bytes, at least one, and their size. The policy must have a candidate.
+// choose returns keys of about a number of bytes, at least one, and their size. The policy must have a candidate.
 // worth ranks the keys, unless the policy is random. The keys are valid until the space changes.
-func (c *Chooser) Choose(s *keyspace.Space, p command.Policy, bytes int64, worth func(keyspace.Item) int64) (chosen []Victim, freed int64) {
+func (c *chooser) choose(s *keyspace.Space, p command.Policy, bytes int64, worth func(keyspace.Item) int64) (chosen []victim, freed int64) {
 	if c.chance == nil {
 		c.chance = rand.New(rand.NewPCG(s.Slot, 0))
 	}
@@ -71,7 +70,7 @@ func (c *Chooser) Choose(s *keyspace.Space, p command.Policy, bytes int64, worth
 				v.worth = worth(v.Item)
 			}
 		}
-		slices.SortFunc(c.drawn, func(a, b Victim) int {
+		slices.SortFunc(c.drawn, func(a, b victim) int {
 			return cmp.Or(cmp.Compare(a.worth, b.worth), cmp.Compare(a.Changed(), b.Changed()))
 		})
 		share := c.drawn
@@ -90,7 +89,7 @@ func (c *Chooser) Choose(s *keyspace.Space, p command.Policy, bytes int64, worth
 }
 
 // draw replaces the drawn keys by the next ones of each hand.
-func (c *Chooser) draw(s *keyspace.Space, p command.Policy, candidates int) {
+func (c *chooser) draw(s *keyspace.Space, p command.Policy, candidates int) {
 	c.drawn = c.drawn[:0]
 	if candidates <= fewKeys {
 		c.drawn = new(hand).take(c.drawn, s, p, candidates)
@@ -105,7 +104,7 @@ func (c *Chooser) draw(s *keyspace.Space, p command.Policy, candidates int) {
 }
 
 // place returns a hand at a random key.
-func (c *Chooser) place(s *keyspace.Space) hand {
+func (c *chooser) place(s *keyspace.Space) hand {
 	db := -1
 	for n := c.chance.IntN(s.Keys); n >= 0; n -= s.DBs[db].Keys {
 		db++
@@ -115,7 +114,7 @@ func (c *Chooser) place(s *keyspace.Space) hand {
 }
 
 // take appends the next n candidates. The space must have that many.
-func (h *hand) take(dst []Victim, s *keyspace.Space, p command.Policy, n int) []Victim {
+func (h *hand) take(dst []victim, s *keyspace.Space, p command.Policy, n int) []victim {
 	for ; ; h.db, h.shard, h.from = (h.db+1)%keyspace.MaxDatabases, 0, nil {
 		db := &s.DBs[h.db]
 		for ; h.shard < shard.Count && p.Candidates(db.Keys, db.Expires) > 0; h.shard, h.from = h.shard+1, nil {
@@ -127,7 +126,7 @@ func (h *hand) take(dst []Victim, s *keyspace.Space, p command.Policy, n int) []
 					h.from = it.Bookmark()
 					return dst
 				}
-				dst, n = append(dst, Victim{Item: it, DB: db.Number}), n-1
+				dst, n = append(dst, victim{Item: it, DB: db.Number}), n-1
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package kv
+package setup
 
 import (
 	"testing"
@@ -19,9 +19,9 @@ func TestTheTableOfSettingsKeepsTheLogFormat(t *testing.T) {
 	}, initialSettings())
 	newGroup := initialSettings()
 	newGroup.StandaloneReplies, newGroup.LocalReads, newGroup.ReplicatePublish, newGroup.RedisVersion = 1, 1, 1, 0x08_00_00
-	got := initialSettings()
-	setDefaults(&got, release.ReplicatedMessages)
-	require.Equal(t, newGroup, got, "another default for new groups needs a feature level")
+	got := NewGroup()
+	got.SetDefaults(release.ReplicatedMessages)
+	require.Equal(t, newGroup, got.Settings, "another default for new groups needs a feature level")
 	var unshared []string
 	for _, g := range GroupSettings {
 		if !g.Shared() {

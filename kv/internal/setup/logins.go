@@ -1,4 +1,4 @@
-package kv
+package setup
 
 import (
 	"math"
@@ -9,31 +9,26 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/release"
 	"diskv/internal/wire"
-	"diskv/kv/internal/image"
-	"diskv/kv/internal/setup"
 )
 
 // Logins are the users of a group without the rest of its state. A restore takes the data from one moment and the logins
 // from a later one. Otherwise it would revive a leaked password, and lock the present one out.
 type Logins struct {
 	users  *acl.Users
-	ledger setup.Ledger
+	ledger Ledger
 }
 
-// Logins returns the present users. They do not keep the store alive.
-func (s *Store) Logins() Logins { return Logins{s.setup.users, s.setup.ledger} }
+// Logins returns the present users.
+func (g *Group) Logins() Logins { return Logins{g.Users, g.Ledger} }
 
 // Edited reports whether anybody has ever changed the users.
 func (l Logins) Edited() bool { return l.users.Version != 0 }
 
 // Default returns the default user, and the rank of its last change in a cluster. A later change has a higher rank.
 func (l Logins) Default() (_ *acl.User, rank [3]int64) {
-	c, _ := l.ledger.Find(setup.User, acl.Default)
+	c, _ := l.ledger.Find(User, acl.Default)
 	return l.users.Named(acl.Default), [3]int64{c.Revoked, c.Date, int64(c.Group)}
 }
-
-// IsUsersRecord reports whether a record of an image has the users. Only an image with [Logins.Edited] has one.
-func IsUsersRecord(record []byte) bool { return len(record) > 0 && record[0] == image.Users }
 
 // UserChange tells how a user differs between two moments.
 type UserChange struct {
@@ -75,15 +70,15 @@ func describeUserChange(old, u *acl.User) string {
 
 // AdoptLogins replaces the users of a restored state by later ones, all or none. The result does not depend on the slot from
 // which they come, so members that find the same users restore the same state.
-func (s *Store) AdoptLogins(later Logins) error {
+func (g *Group) AdoptLogins(later Logins, at Facts) error {
 	var deleted []string
 	var changed []*acl.User
-	for _, c := range later.ChangesSince(s.Logins()) {
+	for _, c := range later.ChangesSince(g.Logins()) {
 		switch u := later.users.Named(c.Name); {
 		case u == nil:
 			deleted = append(deleted, c.Name)
-		case !userFits(u, s.level), s.level < release.UserFiles && limitsDatabases(u):
-			return quoted.Errorf("feature level %v of this moment cannot hold the rules of user %q", s.level, c.Name)
+		case !userFits(u, at.Level), at.Level < release.UserFiles && limitsDatabases(u):
+			return quoted.Errorf("feature level %v of this moment cannot hold the rules of user %q", at.Level, c.Name)
 		default:
 			changed = append(changed, u)
 		}
@@ -91,18 +86,18 @@ func (s *Store) AdoptLogins(later Logins) error {
 	if len(deleted)+len(changed) == 0 {
 		return nil
 	}
-	s.setup.users = s.setup.users.Adopt(deleted, changed)
-	if s.SharesSetup() { // or an older entry of another group would replace such a user
-		s.setup.ledger.Add(later.usersLackingIn(&s.setup.ledger, s.level))
+	g.Users = g.Users.Adopt(deleted, changed)
+	if at.Shares { // or an older entry of another group would replace such a user
+		g.Ledger.Add(later.usersLackingIn(&g.Ledger, at.Level))
 	}
 	return nil
 }
 
 // usersLackingIn returns the changes of users that an earlier ledger lacks.
-func (l Logins) usersLackingIn(earlier *setup.Ledger, level release.Level) (changes []setup.Change) {
+func (l Logins) usersLackingIn(earlier *Ledger, level release.Level) (changes []Change) {
 	encoded, _, _ := l.ledger.After(0, math.MaxInt)
 	for in := wire.NewReader(encoded); in.Len() > 0 && in.Err() == nil; {
-		if c := setup.ReadChange(in); c.Kind == setup.User && earlier.Lacks(&c) && validChange(&c, level) {
+		if c := ReadChange(in); c.Kind == User && earlier.Lacks(&c) && validChange(&c, level) {
 			changes = append(changes, c)
 		}
 	}

@@ -1,4 +1,4 @@
-package kv
+package setup
 
 import (
 	"bytes"
@@ -10,9 +10,6 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/work"
 )
-
-// Users returns the users of the group.
-func (s *Store) Users() *acl.Users { return s.setup.users }
 
 // EditUsers returns the users after DISKV.ACL with these arguments, of which there are at
 // least two:
@@ -77,16 +74,17 @@ func editUsers(c *command.Call) {
 	if !c.Spend(cost) {
 		return
 	}
-	next, refusal := editUsersAt(c.Level, storeOf(c).setup.users, c.Args[1:], nil)
+	g, at := envOf(c).Setup()
+	next, refusal := editUsersAt(c.Level, g.Users, c.Args[1:], nil)
 	if refusal != "" {
 		c.Fail(refusal)
 		return
 	}
-	deleted := max(len(storeOf(c).setup.users.All())-len(next.All()), 0)
-	if s := storeOf(c); s.SharesSetup() {
-		s.shareEdits(userEdits(s.setup.users, next, c.Args[1:]))
+	deleted := max(len(g.Users.All())-len(next.All()), 0)
+	if at.Shares {
+		envOf(c).AddWork(g.share(userEdits(g.Users, next, c.Args[1:]), at))
 	}
-	storeOf(c).setup.users = next
+	g.Users = next
 	c.Space.AddEffect(next.Version<<32 ^ uint64(next.Bytes()) ^ uint64(crc32.Checksum(c.Args[2], castagnoli)))
 	c.Out = resp.AppendInt(resp.AppendInt(resp.AppendArray(c.Out, 2), int64(next.Version)), int64(deleted))
 }
