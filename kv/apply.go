@@ -34,7 +34,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.space.Effects = 0
 	s.lowDisk.RecordSlot()
 	s.drawnInBatch = 0
-	s.stats.culprits.applied = 0
+	s.appliedInBatch = 0
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
@@ -56,7 +56,7 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 		s.stepIndexes(elapsed)
 	}
 	s.indexLimits = indexLimits{}
-	s.tracer.catchUp()
+	s.updateTracer()
 }
 
 // Apply executes one command in log order and appends its reply to dst, in
@@ -71,7 +71,7 @@ func (s *Store) Apply(dst, command []byte) []byte {
 	defer s.values.Resume(outer)
 	defer s.observers.waiters.catchEntries(s)
 	s.caches.reads.forget()
-	s.stats.culprits.applied++
+	s.appliedInBatch++
 	s.lowDisk.RecordCommand(len(command))
 	if s.stall.slot != 0 {
 		s.stall.skip(command)
@@ -115,7 +115,7 @@ func (s *Store) apply(dst, command []byte) []byte {
 	s.work -= int64(len(cmd.Client)) // nobody reads it, and the work paces the snapshots
 	a, refusal := s.admit(cmd)
 	if a.Crossed || cmd.DB != 0 {
-		s.stats.clusterCheck.recordAdmitted(cmd, a, s.now()+s.wallOffset)
+		s.stats.clusterCheck.RecordAdmitted(cmd, &a.Admission, s.now()+s.wallOffset)
 	}
 	if a.Keyed {
 		s.stats.requests++
@@ -326,11 +326,11 @@ func (s *Store) start(c *command.Call, cmd *Command, a *admission) {
 		if s.has(release.BoundedIndexes) {
 			s.stall.work += s.indexes.Unpaid()
 		}
-		s.tracer.command(cmd, a)
-		s.commit()
+		s.traceCommand(cmd, a)
 		if c.Logged {
-			s.blame(cmd, a.Spec, a.Transaction)
+			s.watchDeletions(cmd, &a.Admission)
 		}
+		s.commit()
 		s.observers.finalReads(a.Transaction)
 		s.countLookups(c)
 	}
@@ -366,7 +366,6 @@ func (s *Store) commit() {
 	s.stats.unsaved += int64(journal.Changes)
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)
 	s.stats.expiredFields += int64(journal.ExpiredFields)
-	s.stats.culprits.begin(journal)
 	s.observers.reads.reportOutdated(s.observers.cache, journal)
 	if journal.Len() > 0 || s.publisher.pending != nil { // most reads have neither
 		s.report()
@@ -386,9 +385,6 @@ func (s *Store) report() {
 	for c := range journal.All() {
 		if at := c.Before.Expiry(); c.Existed && at != 0 && at <= s.now() {
 			s.stats.expiredKeys++
-		} else {
-			s.stats.deletions.record(c, &s.space, s.sessions.Bytes(), s.logTime)
-			s.stats.culprits.count(c, journal)
 		}
 		s.observers.waiters.recordChange(c)
 		s.budget.Pass(work.Visit + len(c.Before.Key()))

@@ -76,9 +76,9 @@ func sortedLines(text string) string {
 
 // elementsAt returns the elements of a collection, in an order that its form does not change.
 func elementsAt(s *Store, key string) (elements []string) {
-	v := Collection{TypeList, storedEntries(s, key)}
+	v := Collection{Kind: TypeList, Entries: storedEntries(s, key)}
 	if kind := applyWords(s, words("TYPE "+key)); kind != "+none\r\n" {
-		v.kind = map[string]Type{"+set": TypeSet, "+hash": TypeHash, "+zset": TypeZSet, "+list": TypeList}[strings.TrimSpace(kind)]
+		v.Kind = map[string]Type{"+set": TypeSet, "+hash": TypeHash, "+zset": TypeZSet, "+list": TypeList}[strings.TrimSpace(kind)]
 		if err := v.Check(); err != nil {
 			panic(err)
 		}
@@ -86,7 +86,7 @@ func elementsAt(s *Store, key string) (elements []string) {
 	for element := range v.Elements() {
 		elements = append(elements, string(slices.Concat(element[0], []byte{0}, element[len(element)-1])))
 	}
-	if v.kind == TypeSet || v.kind == TypeHash {
+	if v.Kind == TypeSet || v.Kind == TypeHash {
 		slices.Sort(elements)
 	}
 	return elements

@@ -44,7 +44,7 @@ func checkerAfter(partial *keyspace.ShardData, l release.Level) *chunkChecker {
 	c := &chunkChecker{level: l}
 	if partial != nil {
 		if it, ok := partial.Items.Max(); ok && it.Kind() != TypeString {
-			c.key, c.unfinished = it.Key(), Collection{it.Kind(), it.Entries()}
+			c.key, c.unfinished = it.Key(), Collection{Kind: it.Kind(), Entries: it.Entries()}
 		}
 	}
 	return c
@@ -67,21 +67,21 @@ func (c *chunkChecker) entries(entries []byte) (cost int64, err error) {
 
 // part checks the next part of a collection.
 func (c *chunkChecker) part(p *image.Part) error {
-	v, continues := c.unfinished, p.First == c.unfinished.entries.Len() && bytes.Equal(p.Key, c.key)
+	v, continues := c.unfinished, p.First == c.unfinished.Entries.Len() && bytes.Equal(p.Key, c.key)
 	c.key, c.unfinished = nil, Collection{}
 	switch {
 	case p.First == 0:
-		v = Collection{p.Type, seq.Seq{Form: p.Form}}
+		v = Collection{Kind: p.Type, Entries: seq.Seq{Form: p.Form}}
 	case !continues:
 		return nil
-	case p.Type != v.kind || p.Form != v.entries.Form:
+	case p.Type != v.Kind || p.Form != v.Entries.Form:
 		return errPartDiffers
 	}
 	if needed := datatype.Rows[p.Type].Level; needed > c.level {
 		return fmt.Errorf("the type needs feature level %v", needed)
 	}
-	v.entries = v.entries.Splice(p.First, p.First, p.Entries...)
-	if err := types.Of(v.kind).Check(value.Part{Entries: &v.entries, First: p.First, Last: p.Next == 0, Level: c.level}); err != nil || p.Next == 0 {
+	v.Entries = v.Entries.Splice(p.First, p.First, p.Entries...)
+	if err := types.Of(v.Kind).Check(value.Part{Entries: &v.Entries, First: p.First, Last: p.Next == 0, Level: c.level}); err != nil || p.Next == 0 {
 		return err
 	}
 	c.key, c.unfinished = bytes.Clone(p.Key), v

@@ -37,7 +37,7 @@ func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
 		s.Begin(1, 1)
 		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &first, &shard.Config{}))))
 		if s == a {
-			s.space.Replace(&s.space.DBs[0], id, keyspace.NewCollection(v.kind, []byte("k"), v.entries, 0))
+			s.space.Replace(&s.space.DBs[0], id, keyspace.NewCollection(v.Kind, []byte("k"), v.Entries, 0))
 		}
 		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &second, nil))))
 	}
@@ -93,7 +93,7 @@ func TestChunksWithBrokenCollectionsAreRefused(t *testing.T) {
 		for _, limit := range []int{0, MaxChunk} { // each entry in a chunk of its own, or all in one
 			x := newTransfer(t, release.Second, v)
 			reply, objection := x.run(t, limit)
-			require.ErrorContains(t, objection, fmt.Sprintf(`%v "k": `, v.kind), "value %d", i)
+			require.ErrorContains(t, objection, fmt.Sprintf(`%v "k": `, v.Kind), "value %d", i)
 			require.Equal(t, fmt.Sprintf("-%s config 2, group 1: %v\r\n", CodeBadChunk, objection), reply)
 			require.Zero(t, x.to.Keys())
 		}
@@ -139,4 +139,8 @@ func FuzzCollectionInChunks(f *testing.F) {
 			require.NotEmpty(t, x.to.Apply(nil, cmd.Append(nil)))
 		}
 	})
+}
+
+func collectionFrom(kind Type, form uint8, entries ...seq.Entry) *Collection {
+	return &Collection{Kind: kind, Entries: (&seq.Seq{Form: form}).Splice(0, 0, entries...)}
 }

@@ -35,6 +35,6 @@ func RequireValue(t *testing.T, s *Store, key []byte) {
 		it = withValue(s, it)
 		entries := it.Entries()
 		require.Equal(t, entries.Small(), it.Large() == nil)
-		require.NoError(t, (&Collection{it.Kind(), entries}).Check())
+		require.NoError(t, (&Collection{Kind: it.Kind(), Entries: entries}).Check())
 	}
 }

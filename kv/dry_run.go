@@ -88,7 +88,7 @@ func (s *Store) runDry(dst []byte, now int64, a *admission, purpose dryPurpose) 
 	}
 	s.releaseEffects(c.Now)
 	if a.Crossed || s.decoded.DB != 0 {
-		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, c.Now+s.wallOffset)
+		s.stats.clusterCheck.RecordAdmitted(&s.decoded, &a.Admission, c.Now+s.wallOffset)
 	}
 	result.reply = c.Out
 	return result
@@ -134,7 +134,7 @@ func (s *Store) runAndJudge(c *command.Call, cmd *Command, a *admission) {
 	if t.purpose != forReply || changed || a.Transaction != nil && slices.ContainsFunc(a.Transaction.Commands, byLog) {
 		c.NeedLog()
 	}
-	if !cmd.LowDisk && !c.MustRetry && s.missesDeletion() {
+	if !cmd.LowDisk && !c.MustRetry && s.stats.deletions.UndoNeeds(&s.space.Journal) {
 		c.NeedLog()
 	}
 	if !c.Budget.Overdrawn() && !c.MustRetry && t.refusals.needsLogForTime(c.Out[start:]) {

@@ -48,7 +48,7 @@ func (s *Store) reap(n int) {
 		s.publisher.notify(s.setup.Settings.Events, db.Number, command.ExpiredEvents, "expired", first.Item.Key())
 	}
 	s.space.ResetDue(s.sessions.NextEnd())
-	s.tracer.removals(ByExpiry, 0)
+	s.traceRemovals(ByExpiry, 0)
 	s.commit()
 	s.reaping = false
 }

@@ -10,7 +10,6 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/state/cold"
 	"diskv/internal/wire"
-	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
@@ -44,24 +43,6 @@ type ImageRecord struct {
 	Programs [][]byte
 	// Index is set for the record of a search index.
 	Index *indexdef.Definition
-}
-
-// ImageItem is a key with its value. Key and Value alias the record.
-type ImageItem struct {
-	Type       Type
-	Key, Value []byte
-	Collection *Collection // replaces Value unless the type is string
-	Changed    uint64      // slot of its last change
-	Expiry     int64       // ms of log time, 0: never
-}
-
-// ExpiryDate returns the expiry date of the key in ms since the Unix epoch, or
-// 0 if the key never expires. wallOffset is wall time minus log time, in ns.
-func (i *ImageItem) ExpiryDate(wallOffset int64) int64 {
-	if i.Expiry == 0 {
-		return 0
-	}
-	return command.AddSaturated(i.Expiry, wallOffset/nanosPerMilli)
 }
 
 // ImageSession is the remembered state of a session. The reply aliases the
@@ -102,7 +83,7 @@ func (r *ImageReader) load(rec *ImageRecord, p *image.Part, changed uint64) {
 	if p.Type == TypeString {
 		it.Value = whole.Value()
 	} else {
-		it.Collection = &Collection{p.Type, whole.Entries()}
+		it.Collection = &Collection{Kind: p.Type, Entries: whole.Entries()}
 	}
 	rec.Items = append(rec.Items, it)
 }
@@ -115,11 +96,11 @@ func (r *ImageReader) join(p *image.Part) (*Collection, error) {
 	case v == nil && p.Type == TypeString:
 		return nil, nil
 	case v == nil && p.First == 0:
-		v, r.key = &Collection{p.Type, seq.Seq{Form: p.Form}}, append(r.key[:0], p.Key...)
-	case v == nil || p.First != v.entries.Len() || p.Type != v.kind || !bytes.Equal(p.Key, r.key):
+		v, r.key = &Collection{Kind: p.Type, Entries: seq.Seq{Form: p.Form}}, append(r.key[:0], p.Key...)
+	case v == nil || p.First != v.Entries.Len() || p.Type != v.Kind || !bytes.Equal(p.Key, r.key):
 		return nil, errPartOrder
 	}
-	v.entries = v.entries.Splice(p.First, p.First, p.Entries...)
+	v.Entries = v.Entries.Splice(p.First, p.First, p.Entries...)
 	if p.Next != 0 {
 		r.unfinished = v
 	}

@@ -55,9 +55,9 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 		s.space.Remove(db, id, key)
 		s.publisher.notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
 	})
-	s.tracer.removals(ByIndexDrop, dropSlot)
+	s.traceRemovals(ByIndexDrop, dropSlot)
+	s.watchDeletions(nil, nil)
 	s.commit()
-	s.blameDrop()
 	s.reaping = false
 }
 

@@ -97,7 +97,7 @@ func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply
 	s.scripting.queryTime = max(s.logTime, now)
 	a, refusal := s.admit(&s.decoded)
 	if !a.Write && (a.Crossed || s.decoded.DB != 0) {
-		s.stats.clusterCheck.recordAdmitted(&s.decoded, a, now/nanosPerMilli+s.wallOffset)
+		s.stats.clusterCheck.RecordAdmitted(&s.decoded, &a.Admission, now/nanosPerMilli+s.wallOffset)
 	}
 	if a.Keyed {
 		s.stats.requests++

@@ -21,7 +21,7 @@ func (s *Store) evictAtLimit() {
 	})
 	s.work += cost
 	s.reaping = true
-	s.tracer.removals(ByEviction, 0)
+	s.traceRemovals(ByEviction, 0)
 	s.commit()
 	s.reaping = false
 }

@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/script"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
@@ -92,7 +93,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	h.screens = storeOf(c).trial.running || scripts.observe != nil && c.Spec.IsWrite()
 	defer h.endScreening(c.Budget.Used())
 	if flags&script.NoCluster != 0 && !c.Env.Sharded() {
-		recordForCluster(c, noClusterFlag, func() [][]byte { return c.Args[1:2] })
+		storeOf(c).recordForCluster(c, audit.NoClusterFlag, func() [][]byte { return c.Args[1:2] })
 	}
 	refusal := h.account.CheckStart()
 	switch writes := flags&(script.Undeclared|script.NoWrites) == 0; {
@@ -330,7 +331,7 @@ func (h *scriptHost) admit(args [][]byte) (a admission, refusal string) {
 	case spec.Flags&command.AllKeys != 0 && a.Write && s.shards.Moves() && c.Has(release.NoFlushDuringMoves):
 		refusal = errFlushInScript
 	case spec.Flags&command.AllKeys != 0 && !s.Sharded():
-		recordForCluster(c, coversAllKeys, func() [][]byte { return args[:1] })
+		storeOf(c).recordForCluster(c, audit.CoversAllKeys, func() [][]byte { return args[:1] })
 	case !a.Keyed:
 	case !s.Sharded():
 		h.checkDeclared(&a, args)
@@ -388,4 +389,18 @@ func failedAtSourceToo(c *command.Call, failure string) bool {
 		return false
 	}
 	return !replication.NamesLimit(failure) && !strings.Contains(failure, errUnknownInScript)
+}
+
+// checkDeclared counts a command of a script in a plain group, if its keys could lie in another group
+// than the declared ones.
+func (h *scriptHost) checkDeclared(a *admission, args [][]byte) {
+	if h.keyed && !a.Crossed && a.Shard == h.shard {
+		return
+	}
+	storeOf(h.outer).recordForCluster(h.outer, audit.UndeclaredKey, func() [][]byte {
+		if !h.keyed {
+			return [][]byte{a.Key}
+		}
+		return audit.Crossing(append([][]byte{h.outer.Args[3]}, a.Spec.Keys(args)...))
+	})
 }

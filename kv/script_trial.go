@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/verdict"
 	"diskv/internal/state/idlewrite"
+	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
 )
@@ -31,7 +32,7 @@ type trial struct {
 	bytes    int
 	accessed []deferredAccess
 	effects  []func()
-	misfits  []callKind // counted already; see recordForCluster
+	misfits  []audit.CallKind // counted already; see recordForCluster
 }
 
 const (
@@ -94,7 +95,7 @@ func (s *Store) releaseEffects(now int64) {
 func (s *Store) dropEffects() {
 	s.counting.settle(false)
 	for _, kind := range s.trial.misfits {
-		s.stats.clusterCheck.takeBack(kind)
+		s.stats.clusterCheck.TakeBack(kind)
 	}
 	s.trial.forget()
 }

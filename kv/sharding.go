@@ -7,6 +7,7 @@ import (
 	"diskv/internal/quoted"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
@@ -25,17 +26,17 @@ import (
 type shardHost struct {
 	observers *observers
 	feed      *replication.Feed
-	tracer    *tracer
+	tracer    *audit.Tracer
 }
 
 func (h shardHost) ShardLeft(id shard.ID, d *keyspace.ShardData) {
 	h.observers.shardLeft(id, d)
-	h.tracer.shardMove(movedShard{data: d})
+	h.tracer.ShardLeft(d)
 	h.feed.End()
 }
 
 func (h shardHost) ShardArrived(d *keyspace.ShardData) {
-	h.tracer.shardMove(movedShard{data: d, arrives: true})
+	h.tracer.ShardArrived(d)
 	h.observers.changedAll(func(CacheObserver) {})
 	h.feed.End()
 }
@@ -57,7 +58,8 @@ const arrivalReserve = 4
 func (s *Store) applyMigration(encoded []byte) (refusal string) {
 	s.work += work.Shard * shard.Count
 	defer s.commitFeed() // it may have merged libraries
-	defer s.tracer.catchUp()
+	s.updateTracer()     // for the shards that leave or arrive
+	defer s.updateTracer()
 	c, err := sharding.Decode(encoded, s.level)
 	before := s.shards.ConfigNum()
 	switch {
@@ -90,7 +92,7 @@ func (s *Store) applyMigration(encoded []byte) (refusal string) {
 func (s *Store) convert(c *sharding.Command) (refusal string) {
 	converted, refusal := s.shards.Convert(c, s.Obstacles())
 	if converted {
-		s.stats.clusterCheck = clusterCheck{}
+		s.stats.clusterCheck = audit.ClusterCheck{}
 		if s.has(release.KeyspaceScope) && !s.has(release.ClusterForward) {
 			s.setup.Settings.KeyspaceScope = setup.ScopeCluster // its clients know of no groups
 		}

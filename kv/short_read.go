@@ -120,7 +120,7 @@ func runPlainRead(s *Store, c *command.Call, now int64) (done bool) {
 		s.countWork(false)
 	}
 	if done && c.DB.Number != 0 {
-		s.stats.clusterCheck.recordAdmitted(&Command{DB: c.DB.Number, Args: c.Args}, &a, now/nanosPerMilli+s.wallOffset)
+		s.stats.clusterCheck.RecordAdmitted(&Command{DB: c.DB.Number, Args: c.Args}, &a.Admission, now/nanosPerMilli+s.wallOffset)
 	}
 	*c.Budget = work.Budget{}
 	return done

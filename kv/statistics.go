@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
@@ -15,9 +16,8 @@ type stats struct {
 
 	lookups      lookups
 	overruns     overruns
-	deletions    massDeletions
-	culprits     culprits
-	clusterCheck clusterCheck
+	deletions    audit.Deletions
+	clusterCheck audit.ClusterCheck
 }
 
 // reset implements [Store.ResetCounts].
@@ -25,7 +25,8 @@ func (n *stats) reset() {
 	n.expiredKeys = 0
 	n.expiredFields = 0
 	n.evicted = 0
-	n.lookups.total, n.clusterCheck = command.Lookups{}, clusterCheck{}
+	n.lookups.total = command.Lookups{}
+	n.clusterCheck = audit.ClusterCheck{}
 }
 
 // Keys returns the number of keys in the served shards, including expired keys

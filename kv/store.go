@@ -5,6 +5,7 @@ import (
 	"diskv/internal/data/stream"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
+	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/eviction"
@@ -64,7 +65,7 @@ type Store struct {
 	// Fields of this process only, no part of the state.
 	values    *spill.Values
 	observers observers
-	tracer    tracer
+	tracer    audit.Tracer
 	publisher publisher
 	counting  counting
 	stats     stats
@@ -76,6 +77,8 @@ type Store struct {
 	lowDisk   shortage.Disk
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
+
+	appliedInBatch int // the commands of the present batch so far
 
 	// Scratch memory, so that a command allocates only the data that it stores.
 	work      int64       // of all commands so far

@@ -174,7 +174,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 		ws.pops++
 	}
 	if s := ws.store; !s.Sharded() {
-		s.stats.clusterCheck.recordWaiter(w, now/1000+s.wallOffset)
+		s.stats.clusterCheck.RecordWaiter(commands, &w.Command, w.keys, now/1000+s.wallOffset)
 	}
 	resumed := w.Ticket != 0
 	w.Command.Waiting = resumed || ws.store.mayWait(w)

@@ -59,6 +59,14 @@ var arrows = map[string][]string{
 		"kv/internal/command", "kv/internal/effect", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request",
 		"kv/internal/search", "kv/internal/types", "kv/internal/work", "shard", "internal/state",
 	},
+	"kv/internal/audit": {
+		"kv/internal/command", "kv/internal/deletions", "kv/internal/inspect", "kv/internal/keyspace", "kv/internal/program",
+		"kv/internal/request", "kv/internal/search", "kv/internal/sharding", "kv/internal/work", "shard", "internal/state",
+	},
+	"kv/internal/inspect": {
+		"kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/keyspace", "kv/internal/types", "kv/internal/value",
+		"shard", "internal/state",
+	},
 	"kv/internal/value":  {"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work", "internal/redis"},
 	"kv/internal/effect": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/redis"},
 	"kv/internal/dated":  {"internal/data"},

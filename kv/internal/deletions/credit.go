@@ -1,5 +1,11 @@
 package deletions
 
+import (
+	"bytes"
+
+	"diskv/internal/state/clienttag"
+)
+
 const (
 	// keysPerJob is the most keys that one taken element pays for.
 	keysPerJob = 8
@@ -18,6 +24,10 @@ type credit struct {
 	jobs      int64
 	newcomers int64 // the part that connections have earned with their only write
 	known     map[string]connection
+
+	// regular is the last known connection about which a further write tells nothing. It spares a pipeline of pops its look-ups.
+	regular    clienttag.Tag
+	hasRegular bool
 }
 
 // connection is what the first write of a connection has told.
@@ -37,11 +47,15 @@ func (c *credit) meet(write *Write, taken int64) (newcomer bool) {
 		if conn.earned > 0 || conn.stranger && taken > 0 {
 			c.newcomers = max(c.newcomers-conn.earned, 0)
 			c.known[string(client)] = connection{slot: conn.slot}
+		} else if !conn.stranger {
+			c.regular = append(c.regular[:0], client...)
+			c.hasRegular = true
 		}
 		return conn.stranger || client.IsDeleter() && conn.slot == write.Slot
 	}
 	if c.known == nil || len(c.known) >= maxConnections {
 		c.known = make(map[string]connection)
+		c.hasRegular = false
 	}
 	c.known[string(client)] = connection{earned: taken, slot: write.Slot, stranger: taken == 0 && c.jobs >= maxCredit/2}
 	c.newcomers = min(c.newcomers+taken, maxCredit)
@@ -50,7 +64,9 @@ func (c *credit) meet(write *Write, taken int64) (newcomer bool) {
 
 // earn adds the credit of a write that has deleted no keys.
 func (c *credit) earn(write *Write, e *Effect) {
-	c.meet(write, e.Taken)
+	if !c.hasRegular || !bytes.Equal(write.Client, c.regular) {
+		c.meet(write, e.Taken)
+	}
 	c.jobs = min(c.jobs+e.Taken, maxCredit)
 }
 

@@ -176,9 +176,23 @@ func (w *Watch) Forget(undone func(first Position) bool) {
 	}
 }
 
-// Needs reports whether [Watch.Record] needs a write with that effect at a log time. Most writes need no description.
+// Outline is what a glance at a write tells about its [Effect]. A field may be set in vain.
+type Outline struct {
+	Removes bool // keys, or a range of elements
+	Takes   bool // elements from a queue
+	Creates bool // keys
+}
+
+// MayNeed reports whether [Watch.Record] may need a write with that outline at a log time. Most writes need no description,
+// because new keys count only while they can make up for a run.
+func (w *Watch) MayNeed(o Outline, now time.Duration) bool {
+	return o.Removes || o.Takes || o.Creates && now-w.deletedAt <= pause
+}
+
+// Needs reports whether [Watch.Record] needs a write with that effect at a log time.
 func (w *Watch) Needs(e *Effect, now time.Duration) bool {
-	return e.deleted() > 0 || e.Flushed > 0 || e.Taken > 0 || e.trim.lost > 0 || len(e.families) > 0 && now-w.deletedAt <= pause
+	removes := e.deleted() > 0 || e.Flushed > 0 || e.trim.lost > 0
+	return w.MayNeed(Outline{Removes: removes, Takes: e.Taken > 0, Creates: len(e.families) > 0}, now)
 }
 
 // Record counts a write, after which the data has a size. It keeps no reference to the write.

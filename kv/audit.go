@@ -1,0 +1,160 @@
+package kv
+
+import (
+	"time"
+
+	"diskv/internal/state/undomark"
+	"diskv/kv/internal/audit"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/deletions"
+	"diskv/kv/internal/eviction"
+	"diskv/kv/internal/request"
+	"diskv/shard"
+)
+
+// This file gives package audit the facts of the store, and has its public names.
+
+func (s *Store) moment() audit.Moment {
+	return audit.Moment{N: s.appliedInBatch, LogTime: s.logTime, WallOffset: s.wallOffset}
+}
+
+// Deletion is a mass deletion by a client, which an operator should hear of.
+type Deletion = deletions.Deletion
+
+// Undo is the beginning of an undo.
+type Undo = undomark.Beginning
+
+// watchDeletions shows the journal to the watch for mass deletions, before its commit. cmd and a are nil for a step of
+// FT.DROPINDEX DD. Expiry and eviction need no call, because they are no loss.
+func (s *Store) watchDeletions(cmd *Command, a *request.Admission) {
+	f := audit.Facts{
+		Moment: s.moment(), SessionBytes: s.sessions.Bytes(),
+		Dropping: s.indexes.DroppingSince(s.space.Slot), ReadOnly: s.replicaOf.ReadOnly(),
+	}
+	s.stats.deletions.Commit(&s.space, cmd, a, &f)
+}
+
+// MassDeletion returns the slot and the log time, in ns, of the last mass deletion that this
+// store has executed. The slot is 0 if there was none.
+func (s *Store) MassDeletion() (slot uint64, logTime int64) { return s.stats.deletions.Last() }
+
+// Shrinking returns the log time, in ns, of the last deletion that may be the beginning of a
+// mass deletion, or 0.
+func (s *Store) Shrinking() (logTime int64) { return s.stats.deletions.Shrinking() }
+
+// LogMissedDeletions tells the store whether its member holds the files of a mass deletion. While it does, and from a further
+// mass deletion until the next call, a trial declines each write in which DEL or UNLINK finds no key. After a flush, a logout
+// finds no session. If a trial answered it, no undo could know of it, and the session would return.
+func (s *Store) LogMissedDeletions(held bool) { s.stats.deletions.SetFilesHeld(held) }
+
+// Deletions returns the last few mass deletions by clients that this store has executed, the oldest first. Unlike
+// [Store.MassDeletion], it passes over the work of a queue.
+func (s *Store) Deletions() []Deletion { return s.stats.deletions.Announced() }
+
+// PastDeletions returns the last mass deletions that have left [Store.Deletions], because they were undone or others took their
+// place. The caller must not change them.
+func (s *Store) PastDeletions() []Deletion { return s.stats.deletions.Past() }
+
+// Undos returns the beginnings of the last few undos that this store has executed, the oldest first.
+func (s *Store) Undos() []Undo { return s.stats.deletions.Undos() }
+
+// RecallDeletions adds an earlier result of [Store.Deletions] after a restart, because a snapshot has none. It leaves out
+// those that the replayed log has undone, or does not reach.
+func (s *Store) RecallDeletions(earlier []Deletion) { s.stats.deletions.Recall(earlier, s.space.Slot) }
+
+// Misfit describes the calls of one command that a plain group has executed, and a sharded cluster would refuse.
+type Misfit = audit.Misfit
+
+// ImportPrefix begins the names of the drafts of an import, and is the first key of its transactions in a plain group.
+const ImportPrefix = audit.ImportPrefix
+
+// Misfits returns these calls since [Store.ResetCounts], by command. Every member sees all writes,
+// but only its own reads.
+func (s *Store) Misfits() []Misfit { return s.stats.clusterCheck.Misfits() }
+
+// MisfitsCover returns the time for which this store has counted these calls, from the first call since
+// its creation or [Store.ResetCounts]. now is the process's uptime.
+func (s *Store) MisfitsCover(now time.Duration) time.Duration { return s.stats.clusterCheck.Cover(now) }
+
+func (e *storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byte) {
+	(*Store)(e).recordForCluster(c, reason, func() [][]byte { return [][]byte{arg} })
+}
+
+// recordForCluster counts a running call that a cluster would refuse.
+func (s *Store) recordForCluster(c *command.Call, reason string, example func() [][]byte) {
+	kind := audit.CallKind{Spec: c.Spec, Reason: reason}
+	s.stats.clusterCheck.Record(kind, c.Now+s.wallOffset, example)
+	if s.trial.holding {
+		s.trial.misfits = append(s.trial.misfits, kind)
+	}
+}
+
+// The types of a [Store.Trace].
+type (
+	// Effect is one change of the state.
+	Effect = audit.Effect
+	// Cause is the reason for an [Effect].
+	Cause = audit.Cause
+	// Change is the result of an effect for one key.
+	Change = audit.Change
+	// Value is one version of a key in a [Change].
+	Value = audit.Value
+	// IndexChange is a change of an index's definition.
+	IndexChange = audit.IndexChange
+	// LibraryChange is a change of a function library.
+	LibraryChange = audit.LibraryChange
+)
+
+// The causes.
+const (
+	ByClient    = audit.ByClient
+	ByExpiry    = audit.ByExpiry
+	ByEviction  = audit.ByEviction
+	ByShardMove = audit.ByShardMove
+	ByIndexDrop = audit.ByIndexDrop
+	BySource    = audit.BySource
+)
+
+// Trace makes the store report each further effect of its log. It is for tools, and slows down writes. It changes no reply and no digest.
+func (s *Store) Trace(report func(*Effect)) { s.tracer.Start(&s.space, s.traceFacts(), report) }
+
+// TraceUnchanged makes a store that has a [Store.Trace] also report the existing keys that a logged write was to change, and has left
+// as they were, as PERSIST does without a deadline. Both values of each change are the same. Pops and blocking commands do not count.
+// The absent keys that DEL or UNLINK has not found follow, in any order.
+func (s *Store) TraceUnchanged(report func(*Effect)) { s.tracer.ReportUnchanged(report) }
+
+// Value returns the present version of a key for a tool that has called [Store.Trace]. The key may have expired.
+func (s *Store) Value(db int, key []byte) Value {
+	it, _ := s.space.DBs[db].Get(shard.Of(key), key)
+	return audit.ValueOf(&s.space, it, s.wallOffset)
+}
+
+func (s *Store) traceFacts() audit.TraceFacts {
+	parts := audit.Unjournaled{Indexes: s.indexes.Present(), Programs: s.programs, Users: s.setup.Users, Settings: s.setup.Settings}
+	return audit.TraceFacts{Moment: s.moment(), Unjournaled: parts, Shards: s.shards}
+}
+
+// traceCommand reports the changes of a command before their commit.
+func (s *Store) traceCommand(cmd *Command, a *admission) {
+	switch {
+	case !s.tracer.On():
+	case a.Spec.Name == eviction.CommandName && !cmd.FromSource:
+		s.traceRemovals(ByEviction, 0)
+	default:
+		s.tracer.Command(s.traceFacts(), *cmd)
+	}
+}
+
+// traceRemovals reports the removals that no client has asked for, before their commit.
+func (s *Store) traceRemovals(cause Cause, dropSlot uint64) {
+	if s.tracer.On() {
+		s.tracer.Removals(s.traceFacts(), cause, dropSlot)
+	}
+}
+
+// updateTracer gives the tracer the present facts, and lets it pass over the changes that no client of this group has made.
+func (s *Store) updateTracer() {
+	if s.tracer.On() {
+		s.tracer.CatchUp(s.traceFacts())
+	}
+}
