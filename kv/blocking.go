@@ -196,6 +196,13 @@ func hasOnly(c *command.Call, keys [][]byte, kind Type) bool {
 	return c.Going()
 }
 
+// recordWaiter counts a new waiter of a plain group, if a sharded one would refuse it. now is log time in µs.
+func (s *Store) recordWaiter(w *Waiter, now int64) {
+	if !s.Sharded() {
+		s.stats.clusterCheck.RecordWaiter(commands, &w.Command, w.keys, now/1000+s.wallOffset)
+	}
+}
+
 // refuses reports whether a waiter fits only a plain group, and this one is sharded.
 func (s *Store) refuses(w *Waiter) bool { return s.Sharded() && (w.Crossed || w.Command.DB != 0) }
 

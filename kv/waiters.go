@@ -33,6 +33,20 @@ type WaitingClient interface {
 	Gone() bool
 }
 
+// waiterStore is the store as [Waiters] see it. No method changes the replicated state.
+type waiterStore interface {
+	Slot() uint64
+	Level() release.Level
+	Sharded() bool
+
+	recordWaiter(w *Waiter, now int64)
+	mayWait(w *Waiter) bool
+	announces(w *Waiter) bool
+	refuses(w *Waiter) bool
+	supply(db uint8, key []byte, from waitKind) (int64, error)
+	rideReader(w *Waiter) (reply []byte, long *LongRead, cost int64)
+}
+
 // Waiter is a blocking command at a leader.
 type Waiter struct {
 	Prepared
@@ -99,7 +113,8 @@ type Waiters struct {
 	// Lags reports whether the store lacks chosen slots. It may be nil.
 	Lags func() bool
 
-	store   *Store
+	store   waiterStore
+	budget  *work.Budget // of the present query of that store
 	leading bool
 	keys    map[databaseKey]*awaitedKey
 	pending []*awaitedKey
@@ -155,7 +170,10 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 	if ws.store != nil {
 		ws.newestSlot = max(ws.newestSlot, ws.store.Slot())
 	}
-	ws.store, ws.leading, s.observers.waiters = s, leading, ws
+	ws.store = s
+	ws.budget = &s.budget
+	ws.leading = leading
+	s.observers.waiters = ws
 }
 
 // Enter adds a waiter. Tickets follow the log time now, in µs, so an earlier leader's tickets come first.
@@ -173,9 +191,7 @@ func (ws *Waiters) Enter(w *Waiter, now int64) {
 	if w.Write {
 		ws.pops++
 	}
-	if s := ws.store; !s.Sharded() {
-		s.stats.clusterCheck.RecordWaiter(commands, &w.Command, w.keys, now/1000+s.wallOffset)
-	}
+	ws.store.recordWaiter(w, now)
 	resumed := w.Ticket != 0
 	w.Command.Waiting = resumed || ws.store.mayWait(w)
 	if w.wants.shared {
@@ -493,7 +509,7 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 // encodeAttempt returns the command for the attempt that starts now. After a guess, it tells the state whether others wait.
 func (ws *Waiters) encodeAttempt(w *Waiter) []byte {
 	cmd := w.Command
-	cmd.OthersWait = w.guessed && ws.store.has(release.WaitersFirst) && slices.ContainsFunc(w.queues, (*waitQueue).hasIdle)
+	cmd.OthersWait = w.guessed && ws.store.Level() >= release.WaitersFirst && slices.ContainsFunc(w.queues, (*waitQueue).hasIdle)
 	w.guessed = false
 	return cmd.Append(make([]byte, 0, cmd.Size()))
 }

@@ -99,14 +99,8 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 		c.work += work.Visit
 		return true
 	}
-	before, allowance := s.work, s.attempt.units
-	s.attempt.units = maxCatchWork
-	s.attempt.loads = len(w.Keys()) == 1 // the command has just had that value, so it is not lost
-	reply, long := s.ride(nil, w.Command.Append(nil), attemptMemory)
-	s.attempt.loads = false
-	s.attempt.units = allowance
-	c.work += s.work - before
-	s.work = before // no part of the slot's work
+	reply, long, cost := s.rideReader(w)
+	c.work += cost
 	switch {
 	case long != nil:
 		long.Close()
@@ -121,4 +115,17 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 		c.bytes += len(reply)
 	}
 	return false
+}
+
+// rideReader runs a blocked reader between two commands of a slot, and returns the work for that.
+func (s *Store) rideReader(w *Waiter) (reply []byte, long *LongRead, cost int64) {
+	before, allowance := s.work, s.attempt.units
+	s.attempt.units = maxCatchWork
+	s.attempt.loads = len(w.Keys()) == 1 // the command has just had that value, so it is not lost
+	reply, long = s.ride(nil, w.Command.Append(nil), attemptMemory)
+	s.attempt.loads = false
+	s.attempt.units = allowance
+	cost = s.work - before
+	s.work = before // no part of the slot's work
+	return reply, long, cost
 }
