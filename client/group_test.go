@@ -133,7 +133,10 @@ func TestTableOfWrites(t *testing.T) {
 	for name := range client.Writes {
 		have = append(have, name)
 	}
-	require.ElementsMatch(t, want, have, "a new command that writes belongs into the client's table")
+	for _, name := range want {
+		require.True(t, client.Writes[name], "add %q: true to the map writes in client/command.go", name)
+	}
+	require.ElementsMatch(t, want, have, "remove from that map what is no write")
 }
 
 func TestScan(t *testing.T) {

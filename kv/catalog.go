@@ -26,12 +26,14 @@ func (catalog) Traits(args [][]byte) (t relay.Traits) {
 	case refusal != "":
 		t.Write = r.Named.IsWrite()
 		t.Query = !t.Write
+		t.Refundable = command.RefundOf(r.Named) != nil
 	case r.Named.Name == "ft.cursor": // a repetition would skip a page
 	case !command.Runs(s), s.Name == revokeName:
 	case s.Flags&Blocking != 0:
 		return blockingTraits(r, args)
 	case s.IsWrite():
 		t.Write, t.Script = true, s.RunsScript()
+		t.Refundable = command.RefundOf(s) != nil
 	default:
 		return readTraits(s, args)
 	}
@@ -68,7 +70,10 @@ func blockingTraits(r Resolved, args [][]byte) relay.Traits {
 	switch p, refusal := PrepareResolved(r, 0, new(Scratch)); {
 	case refusal != nil:
 	case p.Blocks():
-		t.Blocks, t.Timeout = true, p.Wait().Timeout
+		wait := p.Wait()
+		t.Blocks = true
+		t.Timeout = wait.Timeout
+		t.Refundable = wait.Refundable()
 	case !t.Write: // XREAD without BLOCK
 		return readTraits(r.Spec, args)
 	}

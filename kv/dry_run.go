@@ -6,7 +6,6 @@ import (
 
 	"diskv/internal/redis/verdict"
 	"diskv/internal/state/cold"
-	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/shortage"
@@ -96,7 +95,7 @@ func (s *Store) runDry(dst []byte, now int64, a *admission, purpose dryPurpose) 
 
 // mayBeTried reports whether a write may come as a query.
 func (s *Store) mayBeTried(cmd *Command, a *admission) bool {
-	return a.Spec.RunsScript() || idlewrite.KindOf(a.Spec.Name, cmd.Args) != 0 || cmd.LowDisk || s.trial.refusals.allowed
+	return a.Spec.RunsScript() || a.Spec.IsOftenIdle(cmd.Args) || cmd.LowDisk || s.trial.refusals.allowed
 }
 
 // try runs the decoded write as a trial. It appends no reply if the write needs the log, or must be retried.
@@ -162,7 +161,7 @@ func (s *Store) admitDry(c *command.Call, cmd *Command, a *admission) (effect dr
 
 // isOftenIdle reports whether a write is worth a dry run on any disk. It is not if a blocked client is about to change one of its keys.
 func isOftenIdle(c *command.Call, spec *Spec, args [][]byte) bool {
-	if idlewrite.KindOf(spec.Name, args) == 0 {
+	if !spec.IsOftenIdle(args) {
 		return false
 	}
 	for i := range command.KeyPositions(spec, args) {

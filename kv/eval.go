@@ -23,7 +23,7 @@ var scriptSubcommands = command.Group("scripting", []command.Entry{
 		Since: "5.0.0", Complexity: "O(1)", Summary: "Show the subcommands"},
 	{Name: "kill", Arity: 2, Flags: ReadOnly | NoScript, Run: kill,
 		Tips: "request_policy:all_shards response_policy:one_succeeded", Since: "2.6.0", Complexity: "O(1)", Summary: "Answer that no script is running"},
-	{Name: "load", Arity: 3, Flags: Write | command.NoData | DenyOOM | NoScript | command.StoredPrograms, Run: scriptLoad,
+	{Name: "load", Arity: 3, Flags: Write | command.NoData | DenyOOM | NoScript | command.StoredPrograms, Run: scriptLoad, Idle: command.InAnyForm,
 		Syntax: "script", Tips: "request_policy:all_nodes response_policy:all_succeeded",
 		Since: "2.6.0", Complexity: "O(N) where N is the length of the script.", Summary: "Store a script for EVALSHA"},
 	{Name: "show", Arity: 3, Flags: ReadOnly | NoScript | command.StoredPrograms, Run: scriptShow, Reply: command.OneValue, Level: release.ValkeyScripting,

@@ -10,28 +10,13 @@ import (
 // LPOP does not name its key, and a receipt must not, because it needs no login. So the session keeps that key.
 
 // effectOfPlainPop describes a proxy's command that pops without blocking. It is the zero value if nothing can return.
-func effectOfPlainPop(name string, cmd *Command, reply []byte) session.Effect {
+func effectOfPlainPop(refund command.Refund, cmd *Command, reply []byte) session.Effect {
 	if !hasElements(reply) {
 		return session.Effect{}
 	}
-	effect := session.Effect{DB: cmd.DB}
-	switch name {
-	case "lpop", "lmpop":
-		effect.Kind = session.PoppedFirst
-	case "rpop":
-		effect.Kind = session.PoppedLast
-	case "spop":
-		effect.Kind = session.PoppedFromSet
-	default:
-		effect.Kind = session.PoppedMember
-	}
-	if name == "lmpop" {
-		keys, _ := resp.ParseInt(cmd.Args[1])
-		if command.Is(cmd.Args[2+keys], "RIGHT") {
-			effect.Kind = session.PoppedLast
-		}
-	}
-	if name == "lmpop" || name == "zmpop" { // their replies have the key
+	from := refund(cmd.Args)
+	effect := session.Effect{Kind: kindOfPop(from), DB: cmd.DB}
+	if from.KeyInReply {
 		return effect
 	}
 	if key := cmd.Args[1]; len(key) > 0 && len(key) <= session.MaxPopKey {
@@ -39,6 +24,19 @@ func effectOfPlainPop(name string, cmd *Command, reply []byte) session.Effect {
 		return effect
 	}
 	return session.Effect{}
+}
+
+// kindOfPop returns the form in which a session keeps the source of a pop.
+func kindOfPop(from command.Source) session.Kind {
+	switch {
+	case from.Type == TypeSet:
+		return session.PoppedFromSet
+	case from.Type == TypeZSet:
+		return session.PoppedMember
+	case from.AtTail:
+		return session.PoppedLast
+	}
+	return session.PoppedFirst
 }
 
 // hasElements reports whether the reply to a pop is an element, or a collection of some.

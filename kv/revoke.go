@@ -93,20 +93,16 @@ func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effec
 	if !a.Write {
 		return session.Effect{Kind: session.Read}
 	}
-	if cmd.Owner == OwnedByProxy && relay.IsPlainPop(cmd.Args[0]) {
-		return effectOfPlainPop(a.Spec.Name, cmd, reply)
+	if refund := command.RefundOf(a.Spec); refund != nil && cmd.Owner == OwnedByProxy {
+		return effectOfPlainPop(refund, cmd, reply)
 	}
 	p := Prepared{spec: a.Spec, Command: Command{Args: cmd.Args}}
 	if len(reply) == 0 || reply[0] != byte(resp.KindArray) || !p.Blocks() {
 		return session.Effect{}
 	}
-	switch wait := p.Wait(); {
-	case !wait.Refundable():
+	wait := p.Wait()
+	if !wait.Refundable() {
 		return session.Effect{}
-	case wait.wants.kind == TypeZSet:
-		return session.Effect{Kind: session.PoppedMember, DB: cmd.DB}
-	case wait.atLast:
-		return session.Effect{Kind: session.PoppedLast, DB: cmd.DB}
 	}
-	return session.Effect{Kind: session.PoppedFirst, DB: cmd.DB}
+	return session.Effect{Kind: kindOfPop(command.Source{Type: wait.wants.kind, AtTail: wait.atLast}), DB: cmd.DB}
 }

@@ -126,13 +126,14 @@ func elementsAmong(kind Type, args int) int64 {
 // nobody waits for a list that exists.
 func otherPush(db uint8, s *Spec, args [][]byte) (_ push, adds bool) {
 	whole := func(db uint8, key []byte) push { return push{db: db, key: key, count: plenty, guessed: true} }
+	if s.Flags&command.Moves != 0 {
+		return push{db: db, key: args[2], count: 1, guessed: true}, true
+	}
 	switch s.Name {
 	case "zincrby":
 		return push{db: db, key: args[1], kind: TypeZSet, count: 1}, true
 	case "geoadd":
 		return push{db: db, key: args[1], kind: TypeZSet, count: int64(len(args)-2) / 3}, true
-	case "lmove", "rpoplpush", "blmove", "brpoplpush":
-		return push{db: db, key: args[2], count: 1, guessed: true}, true
 	case "restore", "restore-asking", "zunionstore", "zinterstore", "zdiffstore", "zrangestore", "geosearchstore", "diskv.merge":
 		return whole(db, args[1]), true
 	case "rename", "renamenx", "setid":

@@ -74,7 +74,7 @@ var ofProxy = []mutation{
 		"if cmd.session == nil ||", "if MUTANT || cmd.session == nil ||",
 		sidecar, "TestAPlainPopOutlivesThePasswordOfItsWorker"},
 	{"a pop returns although a later write may rely on it", "internal/redis/proxy/refunds.go",
-		"|| !cmd.mayChangeData() {", "|| !cmd.mayChangeData() || MUTANT && !relay.IsPlainPop(cmd.args[0]) {",
+		"|| !cmd.mayChangeData() {", "|| !cmd.mayChangeData() || MUTANT && !cmd.traits.IsPlainPop() {",
 		sidecar, "TestAPlainPopOutlivesThePasswordOfItsWorker"},
 	{"a command that changes nothing keeps a job from returning", "internal/redis/proxy/refunds.go",
 		"!relay.KeepsData(c.args)", "(MUTANT || !relay.KeepsData(c.args))",

@@ -249,7 +249,7 @@ func (c *relayed) replyOfMember(r *replica.Replica) []byte {
 		return []byte(replyLowDisk)
 	case !c.Write && s.dice.chance(readFailures):
 		return []byte(readFailure)
-	case c.prefix.Seq == 0 && relay.IsPlainPop(c.Command.Args[0]):
+	case c.prefix.Seq == 0 && kv.ProxyCatalog().Traits(c.Command.Args).IsPlainPop():
 		return []byte("-ERR below level 0.6 a failure could lose this job\r\n")
 	case c.prefix.Seq == 0 && c.Blocks():
 		return []byte("-ERR below level 0.6 this member would have to return the job itself\r\n")
@@ -356,7 +356,7 @@ func (c *relayed) markScheme() {
 	w, reply := c.link.s.w, c.result.Data
 	revokes, shared := string(c.Command.Args[0]) == relay.Revoke, relay.IsShared(c.prefix.Seq)
 	if !shared {
-		c.link.ownSessions = c.link.ownSessions || !revokes && !c.prefix.Fresh && !c.Blocks() && !relay.IsPlainPop(c.Command.Args[0])
+		c.link.ownSessions = c.link.ownSessions || !revokes && !c.prefix.Fresh && !c.Blocks() && !kv.ProxyCatalog().Traits(c.Command.Args).IsPlainPop()
 		if revokes && len(c.link.batch) > 1 && reply[0] == byte(resp.KindBulk) {
 			w.mark("proxy: reply of a pipeline fetched from its own session")
 		}

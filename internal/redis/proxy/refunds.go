@@ -20,7 +20,7 @@ func (c *Conn) returnPlainPops() {
 		if !cmd.mayHaveRun() || !cmd.mayChangeData() {
 			continue
 		}
-		if cmd.session == nil || !relay.IsPlainPop(cmd.args[0]) {
+		if cmd.session == nil || !cmd.traits.IsPlainPop() {
 			return
 		}
 		cmd.wait = new(wait)

@@ -24,7 +24,8 @@ type catalog struct{}
 func (catalog) Traits(args [][]byte) relay.Traits {
 	name := string(args[0])
 	return relay.Traits{Write: name == "INCR" || name == "LPOP" || name == "BLPOP" || name == "EVAL", Script: name == "EVAL",
-		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW"}
+		Read: name == "GET", Query: name == "DBSIZE", Blocks: name == "BLPOP", Unknown: name == "NEW",
+		Refundable: name == "LPOP" || name == "BLPOP"}
 }
 
 func (catalog) Footprint(args [][]byte, visit func([]byte)) bool {

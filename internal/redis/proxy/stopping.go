@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"slices"
 	"time"
 
 	"diskv/internal/redis/resp"
@@ -13,17 +12,13 @@ import (
 // The proxy also waits for a client that is behind with its replies. [Proxy.Drain] has the times, and [Proxy.Abort] ends the rest.
 // If the group is down then, the jobs of their pops are lost.
 
-// refundedWaits are the blocking commands whose jobs a revocation returns.
-var refundedWaits = []string{"blpop", "brpop", "blmpop", "bzpopmin", "bzpopmax", "bzmpop"}
-
 // mayEndWait reports whether a stopping proxy may close the connection of a blocking command.
 func (c *command) mayEndWait() bool {
 	return !c.write || !c.mayHaveRun() || c.session != nil && c.isBlockingPop()
 }
 
-func (c *command) isBlockingPop() bool {
-	return c.traits.Blocks && slices.ContainsFunc(refundedWaits, func(name string) bool { return isNamed(c.args, name) })
-}
+// isBlockingPop reports whether the command blocks, and a revocation returns its job.
+func (c *command) isBlockingPop() bool { return c.traits.Blocks && c.traits.Refundable }
 
 // hasJob reports whether the command is a blocking pop, and a reply has its elements.
 func (c *command) hasJob(reply []byte) bool {

@@ -23,4 +23,9 @@ type Traits struct {
 	Script  bool  // it is a write that may only read, and then stays out of the log
 	Blocks  bool  // it may wait
 	Timeout int64 // of that wait in ms; 0: none
+
+	Refundable bool // it is a pop whose elements [Refund] can put back
 }
+
+// IsPlainPop reports whether the command is a refundable pop that does not block.
+func (t Traits) IsPlainPop() bool { return t.Refundable && !t.Blocks }

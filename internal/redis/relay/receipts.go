@@ -29,13 +29,6 @@ func TakesReceipts(option []byte) bool {
 	return string(option) == Acknowledge || string(option) == Renew || string(option) == Refund
 }
 
-var plainPops = []string{"lpop", "rpop", "lmpop", "spop", "zpopmin", "zpopmax", "zmpop"}
-
-// IsPlainPop reports whether a command takes elements without blocking, which [Refund] can put back.
-func IsPlainPop(name []byte) bool {
-	return slices.ContainsFunc(plainPops, func(pop string) bool { return isWord(name, pop) })
-}
-
 // KeepsData reports whether a command that counts as a write changes no data with these arguments. An operand
 // that looks like an option which writes, such as a member named STORE, counts as that option.
 func KeepsData(args [][]byte) bool {

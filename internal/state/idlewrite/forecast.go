@@ -6,7 +6,7 @@ import "bytes"
 //
 // Each kind has a credit. Two empty replies in a row earn the first trial, so a write that usually succeeds is hardly ever tried. A
 // trial in vain costs as much as sixteen empty replies earn, because a reply can mislead: EXPIRE with NX also returns 0 for a key that exists.
-type Forecast struct{ credit [len(commands)]int8 }
+type Forecast struct{ credit [Kinds]int8 }
 
 const (
 	enough     = 2 // credit for a trial
@@ -17,7 +17,7 @@ const (
 
 // Pays reports whether a write is likely to be idle. SCRIPT LOAD always is: its reply tells nothing, libraries repeat it for each
 // new connection, and a trial in vain costs less than the compilation that follows.
-func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k.LoadsScript() }
+func (f *Forecast) Pays(k Kind) bool { return f.credit[k] >= enough || k == ScriptLoad }
 
 // Logged notes the RESP3 reply of a write that has gone through the log.
 func (f *Forecast) Logged(k Kind, reply []byte) {
@@ -32,7 +32,7 @@ func (f *Forecast) Logged(k Kind, reply []byte) {
 
 // seemsIdle reports whether a reply is the one of an idle write.
 func (k Kind) seemsIdle(reply []byte) bool {
-	if commands[k] == setBit {
+	if k == SetBit {
 		return string(reply) == ":1\r\n" // the earlier value of the bit
 	}
 	return IsEmpty(reply)

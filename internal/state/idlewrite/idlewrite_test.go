@@ -1,38 +1,19 @@
 package idlewrite
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-func kindOf(line string) Kind {
-	return KindOf(strings.Fields(line)[0], bytes.Fields([]byte(line)))
-}
-
-func TestKinds(t *testing.T) {
-	for line, name := range map[string]string{
-		"rpop q": "rpop", "lmove a b LEFT LEFT": "lmove", "xautoclaim s g c 1 0": "xautoclaim",
-		"set k v NX": "set", "set k v PX 5 nx": "set", "setnx k v": "setnx",
-		"set k nx": "", "set k v PX 5": "", "set k v IFEQ nx": "", "set k v NX GET": "", "incr k": "",
-		"zadd z GT 1 m": "zadd", "zadd z XX CH 1 m": "zadd", "zadd z XX 1 gt": "", "zadd z 1 m": "",
-		"setbit k 7 1": setBit, "setbit k 7 0": "",
-		"script LOAD x": scriptLoad, "script flush sync": "", "function load x": "",
-		"del" + strings.Repeat(" k", MaxArgs): "",
-	} {
-		require.Equal(t, name, commands[kindOf(line)], line)
-	}
-}
-
 func TestSetBitIsTriedWhileItFindsItsBitsSet(t *testing.T) {
 	for reply, pays := range map[string]bool{":1\r\n": true, ":0\r\n": false} {
 		var f Forecast
 		for range enough {
-			f.Logged(kindOf("setbit k 7 1"), []byte(reply))
+			f.Logged(SetBit, []byte(reply))
 		}
-		require.Equal(t, pays, f.Pays(kindOf("setbit k 7 1")), reply)
+		require.Equal(t, pays, f.Pays(SetBit), reply)
 	}
 }
 
@@ -47,7 +28,7 @@ func TestEmptyReplies(t *testing.T) {
 // play sends 1,000 pops. In a pattern, "-" is an idle one, "+" succeeds, and "?" has an empty reply but needs the log.
 func play(pattern string) (saved, wasted int) {
 	var f Forecast
-	pop := kindOf("rpop q")
+	const pop = FirstPlain
 	for i := range 1000 {
 		step, reply := pattern[i%len(pattern)], "_\r\n"
 		if step == '+' {

@@ -31,6 +31,8 @@ type Entry struct {
 	Databases OtherDatabases // that it uses beside the selected one
 	Elements  keyspace.Type  // of the keys, with the flag Blocking or Feeds
 	Echo      Echo           // its own form in the feed
+	Refund    Refund         // of a pop from a list, a set or a sorted set that does not block
+	Idle      Idle           // of a write that often changes nothing
 
 	// ShapeOf takes the place of Shape where the arguments decide.
 	ShapeOf func(args [][]byte) resp.Shape
@@ -53,7 +55,7 @@ func New(e Entry) *Spec {
 	s := &Spec{
 		Name: e.Name, Arity: e.Arity, Flags: e.Flags, Subcommands: e.Subcommands, run: e.Run,
 		FirstKey: e.Keys.First, LastKey: e.Keys.Last, Step: e.Keys.Step, KeyUse: e.Keys.Use,
-		level: e.Level, optionsLevel: e.OptionsLevel,
+		level: e.Level, optionsLevel: e.OptionsLevel, refund: e.Refund, idle: e.Idle,
 		reply: e.Reply, shape: e.Shape, shapeOf: e.ShapeOf, layout: e.Layout, databases: e.Databases, elements: e.Elements,
 		Group: e.Group, Since: e.Since, Complexity: e.Complexity, Summary: e.Summary, Syntax: e.Syntax, Tips: e.Tips,
 	}

@@ -61,7 +61,7 @@ const (
 	KeysOnly                                          // neither reads nor changes the values of its keys
 	DropsValues                                       // replaces or removes them, normally without reading them
 	ByLog                                             // a script gets its true reply only in the log
-	Moves                                             // has DenyOOM, but only moves an element to another key
+	Moves                                             // has DenyOOM, but only moves an element of a list to the key in its second argument
 	endOfPrivateFlags
 )
 

@@ -49,6 +49,8 @@ type Spec struct {
 	shape        replyShape
 	shapeOf      func(args [][]byte) resp.Shape
 	elements     keyspace.Type // of the keys that the command feeds or waits for
+	refund       Refund
+	idle         Idle
 
 	databases OtherDatabases
 

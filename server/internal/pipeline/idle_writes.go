@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"diskv/internal/state/idlewrite"
+	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
@@ -22,16 +23,31 @@ func (m *Member) observeHolds(r *replica.Replica) {
 	}
 }
 
+// idleKinds numbers the commands that have an idle form.
+var idleKinds = numberIdleWrites()
+
+func numberIdleWrites() map[string]idlewrite.Kind {
+	kinds := map[string]idlewrite.Kind{"setbit": idlewrite.SetBit, "script": idlewrite.ScriptLoad}
+	next := idlewrite.FirstPlain
+	for _, s := range kv.Commands().All() {
+		if s.HasIdleForm() && kinds[s.Name] == 0 {
+			kinds[s.Name] = next
+			next++
+		}
+	}
+	return kinds
+}
+
 // idleKind returns the kind of a request that may be such a write. Pollers call it.
 func (m *Member) idleKind(req *command.Request) idlewrite.Kind {
 	if !req.Write || req.Spec == nil || req.Command.Purpose != 0 || m.Options.Shardmaster() {
 		return 0
 	}
-	kind := idlewrite.KindOf(req.Spec.Name, req.Command.Args)
-	if kind == 0 || req.Blocks() {
+	if !req.Spec.IsOftenIdle(req.Command.Args) || req.Blocks() {
 		return 0
 	}
-	if kind.LoadsScript() && !m.Router.View().Plain() {
+	kind := idleKinds[req.Spec.Name]
+	if kind == idlewrite.ScriptLoad && !m.Router.View().Plain() {
 		return 0 // the reply must wait for the other groups
 	}
 	return kind

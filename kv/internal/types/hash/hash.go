@@ -13,7 +13,7 @@ import (
 )
 
 var hashCommands = command.Group("hash", []command.Entry{
-	{Name: "hdel", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: hdel,
+	{Name: "hdel", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: hdel, Idle: command.InAnyForm,
 		Syntax: "@key field...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Remove fields of a hash"},
 	{Name: "hexists", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: hexists,
 		Syntax: "@key field", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Report whether a hash has a field"},
@@ -42,7 +42,7 @@ var hashCommands = command.Group("hash", []command.Entry{
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M visited fields.", Summary: "Return the next fields after a cursor"},
 	{Name: "hset", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW update"), Run: hset,
 		Syntax: "@key (field value)...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Set fields, and count the new ones"},
-	{Name: "hsetnx", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: hsetNX,
+	{Name: "hsetnx", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: hsetNX, Idle: command.InAnyForm,
 		Syntax: "@key field value", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Set an absent field"},
 	{Name: "hstrlen", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: hstrlen,
 		Syntax: "@key field", Since: "3.2.0", Complexity: "O(log(N))", Summary: "Return the length of a field's value"},

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"diskv/internal/data/seq"
+	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -17,21 +18,21 @@ import (
 
 var listCommands = command.Group("list", []command.Entry{
 	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
-		Run: lmove, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("LMOVE"),
+		Run: lmove, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("LMOVE"), Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) %timeout",
 		Since:  "6.2.0", Complexity: "O(log(N))", Summary: "Wait for an element, and move it between lists"},
 	{Name: "blmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
-		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asLMPop,
+		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asLMPop, Idle: command.InAnyForm,
 		Syntax: "%timeout #numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "That of LMPOP.", Summary: "Wait for elements in any of the lists, and take them"},
 	{Name: "blpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
-		Run: popAnyList(atHead), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("LPOP"),
+		Run: popAnyList(atHead), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("LPOP"), Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its first element"},
 	{Name: "brpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
-		Run: popAnyList(atTail), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("RPOP"),
+		Run: popAnyList(atTail), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("RPOP"), Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its last element"},
 	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
-		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"),
+		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"), Idle: command.InAnyForm,
 		Syntax: "@source @destination %timeout",
 		Since:  "2.2.0", Complexity: "O(log(N))", Summary: "Wait for a list, and move its last element to the head of another"},
 	{Name: "lindex", Arity: 3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lindex, Reply: command.OneValue,
@@ -41,14 +42,14 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "llen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeList),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the elements"},
 	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
-		Run: lmove, Reply: command.OneValue, Echo: command.AsGiven,
+		Run: lmove, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT)", Since: "6.2.0", Complexity: "O(log(N))", Summary: "Move an element between lists"},
 	{Name: "lmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
-		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Echo: asLMPop,
+		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Echo: asLMPop, Idle: command.InAnyForm, Refund: refundLMPop,
 		Syntax: "#numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "O(K+log(N)+M) for K keys and M returned elements.", Summary: "Take elements from the first existing list"},
 	{Name: "lpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
-		Run: popList(atHead), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven,
+		Run: popList(atHead), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven, Idle: command.InAnyForm, Refund: refundList(atHead),
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "O(log(N)+M) for M returned elements.", Summary: "Take elements from the head"},
 	{Name: "lpos", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lpos, Reply: command.ManyValues,
 		Syntax: "@key element [RANK:#rank] [COUNT:#num-matches] [MAXLEN:#len]",
@@ -61,17 +62,17 @@ var listCommands = command.Group("list", []command.Entry{
 		Syntax: "@key element...", Since: "2.2.0", Complexity: "That of LPUSH.", Summary: "Add elements at the head of an existing list"},
 	{Name: "lrange", Arity: 4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lrange, Reply: command.ManyValues,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N)+M) for M returned elements.", Summary: "Return the elements between two indexes"},
-	{Name: "lrem", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: lrem, Echo: command.AsGiven,
+	{Name: "lrem", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: lrem, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #count element", Since: "1.0.0", Complexity: "O(M) for M visited elements.", Summary: "Remove occurrences of an element"},
 	{Name: "lset", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: lset, Echo: command.AsGiven,
 		Syntax: "@key #index element", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Replace the element at an index"},
-	{Name: "ltrim", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: ltrim, Echo: command.AsGiven,
+	{Name: "ltrim", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: ltrim, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Keep only the elements between two indexes"},
 	{Name: "rpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
-		Run: popList(atTail), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven,
+		Run: popList(atTail), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven, Idle: command.InAnyForm, Refund: refundList(atTail),
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "That of LPOP.", Summary: "Take elements from the tail"},
 	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
-		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven,
+		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Move the last element of a list to the head of another"},
 	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW insert"),
 		Run: pushList(atTail, true), Elements: keyspace.TypeList, Echo: command.AsGiven,
@@ -228,6 +229,15 @@ func lmpop(c *command.Call) {
 	if keys, tail, count, ok := value.MultiPop(c, "LEFT", "RIGHT"); ok && !c.Checking() {
 		popFirstList(c, keys, tail, count, true)
 	}
+}
+
+func refundList(tail bool) command.Refund {
+	return command.RefundTo(command.Source{Type: keyspace.TypeList, AtTail: tail})
+}
+
+func refundLMPop(args [][]byte) command.Source {
+	keys, _ := resp.ParseInt(args[1])
+	return command.Source{Type: keyspace.TypeList, AtTail: command.Is(args[2+keys], "RIGHT"), KeyInReply: true}
 }
 
 func popFirstList(c *command.Call, keys [][]byte, tail bool, count int64, asArray bool) {

@@ -12,7 +12,7 @@ import (
 )
 
 var setCommands = command.Group("set", []command.Entry{
-	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: sadd,
+	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: sadd, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Add members, and count the new ones"},
 	{Name: "scard", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeSet),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the members"},
@@ -40,16 +40,16 @@ var setCommands = command.Group("set", []command.Entry{
 	{Name: "smismember", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: smisMember,
 		Syntax: "@key member...", Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Report which members a set has"},
 	{Name: "smove", Arity: 4, Flags: command.Write | command.Fast | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
-		Run:    smove,
+		Run: smove, Idle: command.InAnyForm,
 		Syntax: "@source @destination member", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Move a member between sets"},
 	{Name: "spop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
-		Run: spop, Reply: command.ManyWithCount,
+		Run: spop, Reply: command.ManyWithCount, Idle: command.InAnyForm, Refund: command.RefundTo(command.Source{Type: keyspace.TypeSet}),
 		Syntax: "@key [#count]", Tips: "nondeterministic_output",
 		Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Take random members out of a set"},
 	{Name: "srandmember", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
 		Run: srandMember, Reply: command.ManyWithCount,
 		Syntax: "@key [#count]", Tips: "nondeterministic_output", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Return random members"},
-	{Name: "srem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: srem,
+	{Name: "srem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: srem, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Remove members"},
 	{Name: "sscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeSet, compact), Reply: command.ManyValues,
 		Syntax: "@key #cursor [MATCH:/pattern] [COUNT:#count]", Tips: "nondeterministic_output",

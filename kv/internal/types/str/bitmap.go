@@ -26,7 +26,7 @@ var bitmapCommands = command.Group("bitmap", []command.Entry{
 		Syntax: "@key #bit [#start [#end [BYTE|BIT]]]", Since: "2.8.7", Complexity: "O(N)", Summary: "Return the position of the first one or zero"},
 	{Name: "getbit", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: getBit,
 		Syntax: "@key #offset", Since: "2.2.0", Complexity: "O(log(N))", Summary: "Return one bit of a string"},
-	{Name: "setbit", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW access update"), Run: setBit, Echo: command.AsGiven,
+	{Name: "setbit", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW access update"), Run: setBit, Echo: command.AsGiven, Idle: setsBitToOne,
 		Syntax: "@key #offset #value", Since: "2.2.0", Complexity: "O(log(N))", Summary: "Change one bit of a string, and return the old bit"},
 })
 
@@ -208,3 +208,6 @@ func bitPos(c *command.Call) {
 	})
 	c.Out = resp.AppendInt(c.Out, position)
 }
+
+// setsBitToOne reports whether a SETBIT sets its bit.
+func setsBitToOne(args [][]byte) bool { return len(args) == 4 && string(args[3]) == "1" }

@@ -12,7 +12,7 @@ import (
 )
 
 var hyperLogLogCommands = command.Group("hyperloglog", []command.Entry{
-	{Name: "pfadd", Arity: -2, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: pfAdd, Echo: command.AsGiven,
+	{Name: "pfadd", Arity: -2, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: pfAdd, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key [element...]", Since: "2.8.9", Complexity: "O(1) for each element.", Summary: "Add elements to a HyperLogLog"},
 	{Name: "pfcount", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW access"}, Run: pfCount,
 		Syntax: "@key...", Since: "2.8.9", Complexity: "O(1) for each key.", Summary: "Estimate the number of distinct elements"},

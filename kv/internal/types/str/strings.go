@@ -22,17 +22,17 @@ var stringCommands = command.Group("string", []command.Entry{
 		Run: delEx, Level: release.ValueConditions,
 		Syntax: "@key [" + comparisonSyntax + "]",
 		Since:  "8.4.0", Complexity: "O(N) for a value of length N.", Summary: "Delete a key if its value or digest meets a condition"},
-	{Name: "delifeq", Arity: 3, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"), Run: delIfEqual,
+	{Name: "delifeq", Arity: 3, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"), Run: delIfEqual, Idle: command.InAnyForm,
 		Syntax: "@key value", Since: "9.0.0", Complexity: "O(1)", Summary: "Delete a key if it has the given value"},
 	{Name: "digest", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: digest, Level: release.ValueConditions,
 		Syntax: "@key", Since: "8.4.0", Complexity: "O(N) for a value of length N.", Summary: "Return the XXH3 hash of a value"},
 	{Name: "get", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: get, Reply: command.OneValue,
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Get the value of a key"},
 	{Name: "getdel", Arity: 2, Flags: command.Write | command.Fast | command.Pops | command.ReturnsOld, Keys: command.OneKey("RW access delete"),
-		Run: getDel, Reply: command.OneValue,
+		Run: getDel, Reply: command.OneValue, Idle: command.InAnyForm,
 		Syntax: "@key", Since: "6.2.0", Complexity: "O(1)", Summary: "Get the value of a key and delete the key"},
 	{Name: "getex", Arity: -2, Flags: command.Write | command.Fast | command.ReturnsOld, Keys: command.OneKey("RW access update"),
-		Run: getEX, Reply: command.OneValue, Echo: command.AsExpiry,
+		Run: getEX, Reply: command.OneValue, Echo: command.AsExpiry, Idle: command.InAnyForm,
 		Syntax: "@key [" + command.ExpirySyntax + "|PERSIST]",
 		Since:  "6.2.0", Complexity: "O(1)", Summary: "Get the value of a key and optionally set its expiration"},
 	{Name: "getrange", Arity: 4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: getRange, Reply: command.OneValue,
@@ -71,12 +71,12 @@ var stringCommands = command.Group("string", []command.Entry{
 	{Name: "psetex", Arity: 4, Flags: command.Write | command.DenyOOM | command.DropsValues, Keys: command.OneKey("OW update"), Run: pSetEX,
 		Syntax: "@key #milliseconds value", Since: "2.6.0", Complexity: "O(1)", Summary: "Set the value and expiration in milliseconds of a key"},
 	{Name: "set", Arity: -3, Flags: command.Write | command.DenyOOM | command.ReturnsOld | command.DropsValues, Keys: command.OneKey("OW update"),
-		Run: set, Reply: command.ValueIfGet,
+		Run: set, Reply: command.ValueIfGet, Idle: setsIfAbsent,
 		Syntax: "@key value [NX|XX|" + comparisonSyntax + "] [GET] [" + command.ExpirySyntax + "|KEEPTTL]",
 		Since:  "1.0.0", Complexity: "O(1)", Summary: "Set the string value of a key"},
 	{Name: "setex", Arity: 4, Flags: command.Write | command.DenyOOM | command.DropsValues, Keys: command.OneKey("OW update"), Run: setEX,
 		Syntax: "@key #seconds value", Since: "2.0.0", Complexity: "O(1)", Summary: "Set the value and expiration of a key"},
-	{Name: "setnx", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast | command.DropsValues, Keys: command.OneKey("OW insert"), Run: setNX,
+	{Name: "setnx", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast | command.DropsValues, Keys: command.OneKey("OW insert"), Run: setNX, Idle: command.InAnyForm,
 		Syntax: "@key value", Since: "1.0.0", Complexity: "O(1)", Summary: "Set the value of a key, only if the key does not exist"},
 	{Name: "setrange", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: setRange, Echo: command.AsGiven,
 		Syntax: "@key #offset value",
@@ -223,4 +223,19 @@ func setRange(c *command.Call) {
 		c.Notify(command.StringEvents, "setrange", key)
 	}
 	c.Out = resp.AppendInt(c.Out, n)
+}
+
+// setsIfAbsent reports whether a SET has the option NX, and otherwise at most a deadline.
+func setsIfAbsent(args [][]byte) (nx bool) {
+	for i := 3; i < len(args); i++ {
+		switch option := args[i]; {
+		case command.Is(option, "NX"):
+			nx = true
+		case command.Is(option, "PX"), command.Is(option, "EX"), command.Is(option, "PXAT"), command.Is(option, "EXAT"):
+			i++
+		default:
+			return false
+		}
+	}
+	return nx
 }

@@ -14,7 +14,7 @@ import (
 )
 
 var streamCommands = command.Group("stream", []command.Entry{
-	{Name: "xack", Arity: -4, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xack,
+	{Name: "xack", Arity: -4, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xack, Idle: command.InAnyForm,
 		Syntax: "@key group id...", Since: "5.0.0", Complexity: "O(log(N)) for each ID.", Summary: "Acknowledge pending entries"},
 	{Name: "xackdel", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update delete"),
 		Run: xackDel, Reply: command.ValuePerKey, Level: release.StreamReferences,
@@ -24,7 +24,7 @@ var streamCommands = command.Group("stream", []command.Entry{
 		Run: xadd, Elements: keyspace.TypeStream,
 		Syntax: "@key [NOMKSTREAM] [KEEPREF|DELREF|ACKED] [IDMPAUTO:pid|IDMP:(pid iid)] [(MAXLEN|MINID) [=|~] threshold [LIMIT:#count]] (*|id) (field value)...", Tips: "nondeterministic_output",
 		Since: "5.0.0", Complexity: "O(log(N))", Summary: "Add an entry at the end of a stream"},
-	{Name: "xautoclaim", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: xautoClaim, Reply: command.ManyValues,
+	{Name: "xautoclaim", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: xautoClaim, Reply: command.ManyValues, Idle: command.InAnyForm,
 		Syntax: "@key group consumer min-idle-time start [COUNT:#count] [JUSTID]", Tips: "nondeterministic_output",
 		Since: "6.2.0", Complexity: "O(log(N)) for each visited entry.", Summary: "Give the next idle pending entries to a consumer"},
 	{Name: "xcfgset", Arity: -2, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xcfgSet, Level: release.IdempotentProducers,
@@ -64,7 +64,7 @@ var streamCommands = command.Group("stream", []command.Entry{
 		Syntax: "[COUNT:#count] [BLOCK:#milliseconds] STREAMS:(@key... id...)",
 		Since:  "5.0.0", Complexity: "O(log(N)+M) for each stream with M returned entries.", Summary: "Return or await the entries after an ID"},
 	{Name: "xreadgroup", Arity: -7, Flags: command.Write | command.Blocking | command.MovableKeys, Keys: command.Keys{First: 4, Last: -1, Step: 1, Use: "RO access"},
-		Run: xread, Reply: command.ManyValues, Layout: command.AfterStreams, Shape: command.StreamPairs, Elements: keyspace.TypeStream,
+		Run: xread, Reply: command.ManyValues, Layout: command.AfterStreams, Shape: command.StreamPairs, Elements: keyspace.TypeStream, Idle: command.InAnyForm,
 		Syntax: "GROUP:(group consumer) [COUNT:#count] [BLOCK:#milliseconds] [CLAIM:#min-idle-time] [NOACK] STREAMS:(@key... id...)",
 		Since:  "5.0.0", Complexity: "O(log(N)) for each returned entry.", Summary: "Deliver new or pending entries to a consumer"},
 	{Name: "xrevrange", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
@@ -74,7 +74,7 @@ var streamCommands = command.Group("stream", []command.Entry{
 	{Name: "xsetid", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW update"), Run: xsetID,
 		Syntax: "@key last-id [ENTRIESADDED:#entries-added] [MAXDELETEDID:max-deleted-id]",
 		Since:  "5.0.0", Complexity: "O(log(N))", Summary: "Set the last ID and the counters of a stream"},
-	{Name: "xtrim", Arity: -4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: xtrim,
+	{Name: "xtrim", Arity: -4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: xtrim, Idle: command.InAnyForm,
 		Syntax: "@key ((MAXLEN|MINID) [=|~] threshold [LIMIT:#count] [KEEPREF|DELREF|ACKED])", Tips: "nondeterministic_output",
 		Since: "5.0.0", Complexity: "O(log(N))", Summary: "Remove the oldest entries"},
 })

@@ -30,6 +30,11 @@ func take(z *draft.SortedSet, last bool, count int64, asArray bool) {
 	}
 }
 
+var (
+	refundZPop  = command.RefundTo(command.Source{Type: keyspace.TypeZSet})
+	refundZMPop = command.RefundTo(command.Source{Type: keyspace.TypeZSet, KeyInReply: true})
+)
+
 // zpop returns ZPOPMIN or ZPOPMAX key [count].
 func zpop(last bool) func(*command.Call) {
 	return func(c *command.Call) {

@@ -17,17 +17,17 @@ import (
 
 var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "bzmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
-		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeZSet,
+		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeZSet, Idle: command.InAnyForm,
 		Syntax: "%timeout #numkeys @key... (MIN|MAX) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "O(log(N)) for each member.", Summary: "ZMPOP that waits for a member"},
 	{Name: "bzpopmax", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Fast | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
-		Run: bzpop(true), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeZSet,
+		Run: bzpop(true), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeZSet, Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "5.0.0", Complexity: "O(log(N))", Summary: "Take the last member, or wait for one"},
 	{Name: "bzpopmin", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Fast | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
-		Run: bzpop(false), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeZSet,
+		Run: bzpop(false), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeZSet, Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "5.0.0", Complexity: "O(log(N))", Summary: "Take the first member, or wait for one"},
 	{Name: "zadd", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW update"),
-		Run: zadd(addOptions{}), Elements: keyspace.TypeZSet,
+		Run: zadd(addOptions{}), Elements: keyspace.TypeZSet, Idle: addsOnCondition,
 		Syntax: "@key [NX|XX] [GT|LT] [CH] [INCR] (%score member)...",
 		Since:  "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Set the scores of members"},
 	{Name: "zcard", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: zcard,
@@ -60,16 +60,16 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "zlexcount", Arity: 4, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zcount(byName),
 		Syntax: "@key min max", Since: "2.8.9", Complexity: "O(log(N)^2)", Summary: "Count the members between two names"},
 	{Name: "zmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
-		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays,
+		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Idle: command.InAnyForm, Refund: refundZMPop,
 		Syntax: "#numkeys @key... (MIN|MAX) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "O(log(N)) for each member.", Summary: "Take members from the first existing sorted set"},
 	{Name: "zmscore", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zscore,
 		Syntax: "@key member...", Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Return the scores of several members"},
 	{Name: "zpopmax", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
-		Run: zpop(true), Reply: command.ManyWithCount, Shape: command.FlatPairs,
+		Run: zpop(true), Reply: command.ManyWithCount, Shape: command.FlatPairs, Idle: command.InAnyForm, Refund: refundZPop,
 		Syntax: "@key [#count]", Since: "5.0.0", Complexity: "O(log(N)) for each member.", Summary: "Take the last members"},
 	{Name: "zpopmin", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
-		Run: zpop(false), Reply: command.ManyWithCount, Shape: command.FlatPairs,
+		Run: zpop(false), Reply: command.ManyWithCount, Shape: command.FlatPairs, Idle: command.InAnyForm, Refund: refundZPop,
 		Syntax: "@key [#count]", Since: "5.0.0", Complexity: "O(log(N)) for each member.", Summary: "Take the first members"},
 	{Name: "zrandmember", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
 		Run: zrandMember, Reply: command.ManyWithCount, Shape: command.FlatPairs,
@@ -93,13 +93,13 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "zrank", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"),
 		Run: zrank(false), Shape: command.NullArrayWithCount, OptionsLevel: release.RankWithScore,
 		Syntax: "@key member [WITHSCORE]", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Count the members before a member"},
-	{Name: "zrem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: zrem,
+	{Name: "zrem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: zrem, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Remove members"},
-	{Name: "zremrangebylex", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byName),
+	{Name: "zremrangebylex", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byName), Idle: command.InAnyForm,
 		Syntax: "@key min max", Since: "2.8.9", Complexity: "O(log(N)) for each member.", Summary: "Remove the members between two names"},
-	{Name: "zremrangebyrank", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byRank),
+	{Name: "zremrangebyrank", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byRank), Idle: command.InAnyForm,
 		Syntax: "@key #start #stop", Since: "2.0.0", Complexity: "O(log(N)) for each member.", Summary: "Remove the members between two ranks"},
-	{Name: "zremrangebyscore", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byScore),
+	{Name: "zremrangebyscore", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byScore), Idle: command.InAnyForm,
 		Syntax: "@key %min %max", Since: "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Remove the members between two scores"},
 	{Name: "zrevrange", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
 		Run: zrange(byRank, true), Reply: command.ManyValues, Shape: command.FlatPairs,
@@ -435,4 +435,14 @@ func zscan(c *command.Call) {
 		}
 	}
 	value.EndScan(c, next, found)
+}
+
+// addsOnCondition reports whether a ZADD has the option NX, GT, LT or CH. Without them, a reply of 0 usually means a new score.
+func addsOnCondition(args [][]byte) bool {
+	for _, option := range args[min(2, len(args)):] {
+		if !command.Is(option, "XX") {
+			return command.Is(option, "NX") || command.Is(option, "GT") || command.Is(option, "LT") || command.Is(option, "CH")
+		}
+	}
+	return false
 }

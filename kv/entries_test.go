@@ -1,0 +1,50 @@
+package kv
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"diskv/kv/internal/command"
+)
+
+func TestEachPopStatesItsFacts(t *testing.T) {
+	for _, s := range Commands().All() {
+		pops, blocks := s.Flags&command.Pops != 0, s.Flags&Blocking != 0
+		ofCollection := slices.Contains([]string{"list", "set", "sorted-set"}, s.Group)
+		handsOut := ofCollection && s.KeyUse == "RW access delete" // and has no second key that takes the elements
+		if handsOut {
+			require.True(t, pops, "%s returns what it deletes: add the flag command.Pops to its entry, so that its reply is kept", s.Name)
+		}
+		if ofCollection && blocks {
+			require.NotZero(t, command.ElementType(s), "%s blocks: add Elements to its entry, with the type that it waits for", s.Name)
+		}
+		if handsOut && !blocks {
+			require.NotNil(t, command.RefundOf(s), "%s pops: add a Refund to its entry, so that a proxy can return its elements", s.Name)
+		} else {
+			require.Nil(t, command.RefundOf(s), "%s is no plain pop: remove the Refund from its entry", s.Name)
+		}
+		if ofCollection && pops {
+			require.True(t, s.HasIdleForm(), "%s pops: add Idle to its entry, so that the poll of an empty key costs no fsync", s.Name)
+		}
+	}
+}
+
+func TestTheFormsThatAreOftenIdle(t *testing.T) {
+	for line, want := range map[string]bool{
+		"rpop q": true, "lmove a b LEFT LEFT": true, "xautoclaim s g c 1 0": true,
+		"set k v NX": true, "set k v PX 5 nx": true, "setnx k v": true,
+		"set k nx": false, "set k v PX 5": false, "set k v IFEQ nx": false, "set k v NX GET": false, "incr k": false,
+		"zadd z GT 1 m": true, "zadd z XX CH 1 m": true, "zadd z XX 1 gt": false, "zadd z 1 m": false,
+		"setbit k 7 1": true, "setbit k 7 0": false,
+		"script LOAD x": true, "script flush sync": false, "function load x": false,
+		"del" + strings.Repeat(" k", 15): true, "del" + strings.Repeat(" k", 16): false,
+	} {
+		words := bytes.Fields([]byte(line))
+		named, _ := Lookup(words[0])
+		require.Equal(t, want, named.IsOftenIdle(words), line)
+	}
+}
