@@ -22,9 +22,7 @@ import (
 // Package replication has the stream to replicas and the link to a source. This file gives them the facts of the
 // store, executes the commands of a source, and holds its full copy in a second store.
 
-const (
-	errLoading = "LOADING Redis is loading the dataset in memory"
-)
+const errLoading = "LOADING Redis is loading the dataset in memory"
 
 // Feed returns the backlog of the feed, or nil while the feed is off. Each new feed has a new
 // backlog. The store appends the effects of a command when it commits them.

@@ -17,7 +17,7 @@ import (
 //  1. A rider changes nothing that a later command of the slot can notice, because the other members do not run it.
 //  2. It never waits and never pauses, because its state is gone after the next command. It takes a view instead.
 
-// maxRiderArgs keeps the checks of a rider far below the first pause of a [pacer].
+// maxRiderArgs keeps the checks of a rider far below the first pause of a [request.Pacer].
 const maxRiderArgs = request.PacedSteps / 8
 
 // ridingCommands has the reads of values that need no more than a view. A search may have to wait for its index.

@@ -16,16 +16,16 @@ const OnceName = "diskv.once"
 // keys.
 type Admission struct {
 	Spec    *command.Spec
-	Key     []byte // the first one
-	Values  int    // the largest number of values in the reply
-	Crossed bool
-	Keyed   bool
-	Shard   shard.ID
-	Write   bool // the command must go through the log
-	Grows   bool // the command may need more memory or disk
-	MayGrow bool // the same for a script, which checks the memory itself
-	long    bool // the command has more arguments or parts than feature level 0.1 allows it
-	longKey bool // an argument in the place of a key is larger than any key
+	Key     []byte   // the first one
+	Values  int      // the largest number of values in the reply
+	Crossed bool     // its keys are in several shards
+	Keyed   bool     // it has a key
+	Shard   shard.ID // of the first key
+	Write   bool     // the command must go through the log
+	Grows   bool     // the command may need more memory or disk
+	MayGrow bool     // the same for a script, which checks the memory itself
+	long    bool     // the command has more arguments or parts than feature level 0.1 allows it
+	longKey bool     // an argument in the place of a key is larger than any key
 
 	AtFirst       bool         // set before the checks: the group has feature level 0.1
 	ShortKeys     bool         // set before the checks: the group lacks [release.LongKeyArguments]

@@ -76,7 +76,7 @@ type Command struct {
 	// Waiting marks an attempt of a blocking command. It skips sources of a wrong type, and its
 	// session does not remember a null.
 	Waiting bool
-	// Follows marks a later write of a pipeline. It gets WRONGSHARD if an earlier one has got it. It needs
+	// Follows marks a later write of a pipeline. It gets the error for a wrong shard if an earlier one has got it. It needs
 	// feature level 0.4.
 	Follows bool
 	// OpensCount marks the write of a pipeline from which on the store counts the replies, and Counted marks all later ones.
@@ -114,13 +114,11 @@ const (
 	commandVersion = 1
 	rightsVersion  = 2
 	countsVersion  = 3
-	followsMark    = 4                            // in the place of a version, which comes next
-	lowDiskMark    = 6                            // the same
-	opensCountMark = 7                            // the same
-	countedMark    = 8                            // the same
-	othersWaitMark = 9                            // the same
-	MaxArg         = command.HardMaxValue + 1<<20 // the payload of RESTORE exceeds its value
-	MinEncodedArg  = 4
+	followsMark    = 4 // in the place of a version, which comes next
+	lowDiskMark    = 6 // the same
+	opensCountMark = 7 // the same
+	countedMark    = 8 // the same
+	othersWaitMark = 9 // the same
 
 	commandHead          = 1 + 1 + 4 // version, flags, MaxValue
 	commandDatabaseBytes = 1 + 1
@@ -128,6 +126,12 @@ const (
 	commandRightsBytes   = 1 + 1 + 8
 	opensCountBytes      = 1 + 4 // mark, ReplyBound
 )
+
+// MaxArg is the largest size of an argument in bytes. The payload of RESTORE exceeds its value.
+const MaxArg = command.HardMaxValue + 1<<20
+
+// MinEncodedArg is the size of the length before each argument.
+const MinEncodedArg = 4
 
 // maxRetainedArgs bounds the memory for arguments that the next command reuses. It covers a batch of an import.
 const maxRetainedArgs = 8192

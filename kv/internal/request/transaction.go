@@ -29,8 +29,10 @@ const (
 var (
 	errTransactionForm = "ERR DISKV.EXEC syntax: key numwatched [token key ...] and for each command: numargs name [arg ...]"
 	errToken           = "ERR DISKV.EXEC needs a token from DISKV.WATCH for each watched key"
-	ErrTooManyWatched  = fmt.Sprintf(verdict.TooManyWatchedFormat, MaxWatched)
 )
+
+// ErrTooManyWatched refuses a transaction with more watched keys than the group takes.
+var ErrTooManyWatched = fmt.Sprintf(verdict.TooManyWatchedFormat, MaxWatched)
 
 // Token is a slot of a group's log. A change of a watched key after that slot
 // aborts the transaction. Slots of different groups do not compare.
