@@ -63,6 +63,7 @@ var arrows = map[string][]string{
 		"kv/internal/command", "kv/internal/deletions", "kv/internal/inspect", "kv/internal/keyspace", "kv/internal/program",
 		"kv/internal/request", "kv/internal/search", "kv/internal/sharding", "kv/internal/work", "shard", "internal/state",
 	},
+	"kv/internal/export": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/program", "kv/internal/replication", "kv/internal/types", "internal/redis"},
 	"kv/internal/inspect": {
 		"kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/keyspace", "kv/internal/types", "kv/internal/value",
 		"shard", "internal/state",

@@ -1,4 +1,4 @@
-package kv
+package export
 
 import (
 	"fmt"
@@ -15,11 +15,17 @@ import (
 // dialect comes first: it refuses a file that the reader could not load, and gives a reader of unknown age the
 // oldest format that holds the content.
 
+// survey searches some content for the features of the format that it needs.
+type survey struct {
+	*Content
+	failure error // of a value that it could not read
+}
+
 // dialectFor returns the dialect of a file, or the first thing that its reader cannot hold.
-func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
-	uses := func(f rdb.Features) bool { return m.firstUse(f, o) != "" }
-	if o.Absent != 0 && !o.WithoutKeys && m.level >= release.Documents {
-		if by, feature := m.firstOfModules(o.Absent); by != "" {
+func (s *survey) dialectFor(o Options) (rdb.Dialect, error) {
+	uses := func(f rdb.Features) bool { return s.firstUse(f, o) != "" }
+	if o.Absent != 0 && !o.WithoutKeys && s.Level >= release.Documents {
+		if by, feature := s.firstOfModules(o.Absent); by != "" {
 			return 0, rdb.ModuleError{By: by, Feature: feature}
 		}
 	}
@@ -27,7 +33,7 @@ func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
 		return rdb.Redis86, nil
 	}
 	for f := range (o.Dialect.Lacks() & (rdb.Essential | o.Needed)).Each() {
-		if by := m.firstUse(f, o); by != "" {
+		if by := s.firstUse(f, o); by != "" {
 			return 0, fmt.Errorf("%s cannot go to the dialect %v, which lacks %v", by, o.Dialect, f)
 		}
 	}
@@ -46,9 +52,9 @@ func (m *Image) dialectFor(o RDBOptions) (rdb.Dialect, error) {
 }
 
 // firstUse names a key or a library of the file that has a feature. It is empty if there is none.
-func (m *Image) firstUse(f rdb.Features, o RDBOptions) (by string) {
+func (s *survey) firstUse(f rdb.Features, o Options) (by string) {
 	if !o.WithoutLibraries {
-		for l := range m.programs.Libraries {
+		for l := range s.Programs.Libraries {
 			if replication.LibraryFeatures(l)&f != 0 {
 				by = replication.DescribeLibrary(l)
 				break
@@ -58,19 +64,19 @@ func (m *Image) firstUse(f rdb.Features, o RDBOptions) (by string) {
 	switch {
 	case o.WithoutKeys:
 	case f == rdb.FieldDates:
-		return m.firstDatedHash()
+		return s.firstDatedHash()
 	case f == rdb.StreamCounters:
-		return m.firstStream(stream.HasOwnCounters)
+		return s.firstStream(stream.HasOwnCounters)
 	case f == rdb.LongBackSizes:
-		return m.firstStream(func(rows *seq.Seq) bool { return rdb.HasDisputedSize(rows, func(int) bool { return true }) })
+		return s.firstStream(func(rows *seq.Seq) bool { return rdb.HasDisputedSize(rows, func(int) bool { return true }) })
 	case f == rdb.Producers:
-		return m.firstStream(stream.HasProducers)
+		return s.firstStream(stream.HasProducers)
 	}
 	return by
 }
 
-func (m *Image) firstDatedHash() string {
-	for _, d := range m.view.Used() {
+func (s *survey) firstDatedHash() string {
+	for _, d := range s.View.Used() {
 		for id := 0; d.Dated > 0 && id < len(d.Shards); id++ {
 			if data := d.Shards[id]; data != nil && data.Deadlines.Dated() > 0 {
 				first, _ := data.Deadlines.Fields.Min()
@@ -81,18 +87,22 @@ func (m *Image) firstDatedHash() string {
 	return ""
 }
 
-func (m *Image) firstStream(wanted func(*seq.Seq) bool) string {
-	return m.firstItem(func(it keyspace.Item) bool {
-		if it.Kind() != TypeStream {
+func (s *survey) firstStream(wanted func(*seq.Seq) bool) string {
+	return s.firstItem(func(it keyspace.Item) bool {
+		if it.Kind() != keyspace.TypeStream {
 			return false
 		}
-		it, ok := m.whole(it)
-		return ok && wanted(new(it.Entries()))
+		it, err := s.View.Files.Whole(it)
+		if err != nil {
+			s.failure = err
+			return false
+		}
+		return wanted(new(it.Entries()))
 	})
 }
 
-func (m *Image) firstItem(wanted func(keyspace.Item) bool) (by string) {
-	for _, d := range m.view.Used() {
+func (s *survey) firstItem(wanted func(keyspace.Item) bool) (by string) {
+	for _, d := range s.View.Used() {
 		visit := func(it keyspace.Item) bool {
 			if wanted(it) {
 				by = it.Describe(d.Number)
@@ -109,11 +119,11 @@ func (m *Image) firstItem(wanted func(keyspace.Item) bool) (by string) {
 }
 
 // firstOfModules returns the first key whose type has one of some features.
-func (m *Image) firstOfModules(features rdb.Features) (by string, feature rdb.Features) {
+func (s *survey) firstOfModules(features rdb.Features) (by string, feature rdb.Features) {
 	if features&(rdb.Documents|rdb.Filters) == 0 {
 		return "", 0
 	}
-	by = m.firstItem(func(it keyspace.Item) bool {
+	by = s.firstItem(func(it keyspace.Item) bool {
 		feature = rdb.FeatureOfType(uint8(it.Kind())) & features
 		return feature != 0
 	})
