@@ -65,8 +65,8 @@ var arrows = map[string][]string{
 	},
 	"kv/internal/export": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/program", "kv/internal/replication", "kv/internal/types", "internal/redis"},
 	"kv/internal/inspect": {
-		"kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/keyspace", "kv/internal/types", "kv/internal/value",
-		"shard", "internal/state",
+		"kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program",
+		"kv/internal/search", "kv/internal/session", "kv/internal/spill", "kv/internal/types", "kv/internal/value", "shard", "internal/state",
 	},
 	"kv/internal/value":  {"kv/internal/draft", "kv/internal/command", "kv/internal/effect", "kv/internal/keyspace", "kv/internal/work", "internal/redis"},
 	"kv/internal/effect": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/work", "shard", "internal/redis"},

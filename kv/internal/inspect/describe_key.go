@@ -1,4 +1,4 @@
-package kv
+package inspect
 
 import (
 	"diskv/internal/data/stream"
@@ -9,21 +9,21 @@ import (
 )
 
 // DescribeKey describes a key for an operator, under the given name. It reads no value from the disk, and is no access to the key.
-// No command may be running. It is not meant for embedding.
-func (s *Store) DescribeKey(db int, name []byte) census.Key {
+// No command may be running.
+func DescribeKey(space *keyspace.Space, db int, name []byte) census.Key {
 	k := census.Key{DB: db}
-	if it, exists := s.lookUp(db, name); exists {
+	if it, exists := lookUp(space, db, name); exists {
 		describeItem(&k, it)
 	}
 	k.Name = name
 	return k
 }
 
-func (s *Store) lookUp(db int, name []byte) (_ keyspace.Item, exists bool) {
-	if db >= len(s.space.DBs) || s.space.DBs[db].Keys == 0 {
+func lookUp(space *keyspace.Space, db int, name []byte) (_ keyspace.Item, exists bool) {
+	if db >= len(space.DBs) || space.DBs[db].Keys == 0 {
 		return keyspace.Item{}, false
 	}
-	d := s.space.DBs[db].Shards[shard.Of(name)]
+	d := space.DBs[db].Shards[shard.Of(name)]
 	if d == nil {
 		return keyspace.Item{}, false
 	}

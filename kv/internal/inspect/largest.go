@@ -1,4 +1,4 @@
-package kv
+package inspect
 
 import (
 	"slices"
@@ -31,9 +31,9 @@ type KeySearch struct {
 
 // SearchKeys continues a search for so many keys and shards, and reports whether it has ended. No
 // command may be running.
-func (s *Store) SearchKeys(k *KeySearch, effort int) (ended bool) {
-	for ; k.db < len(s.space.DBs); k.db, k.shard, k.next = k.db+1, 0, nil {
-		for db := &s.space.DBs[k.db]; db.Keys > 0 && k.shard < shard.Count; k.shard, k.next = k.shard+1, nil {
+func SearchKeys(space *keyspace.Space, k *KeySearch, effort int) (ended bool) {
+	for ; k.db < len(space.DBs); k.db, k.shard, k.next = k.db+1, 0, nil {
+		for db := &space.DBs[k.db]; db.Keys > 0 && k.shard < shard.Count; k.shard, k.next = k.shard+1, nil {
 			d := db.Shards[k.shard]
 			if d == nil {
 				continue

@@ -1,4 +1,4 @@
-package kv
+package inspect
 
 import (
 	"bytes"
@@ -19,8 +19,8 @@ import (
 	"diskv/shard"
 )
 
-// ImageRecord is a decoded record of an [Image], for tools that inspect a
-// snapshot. Only [Restore] checks a whole image.
+// ImageRecord is a decoded record of an image, for tools that inspect a
+// snapshot. Only a restore checks a whole image.
 type ImageRecord struct {
 	// Kind is "state", "settings", "programs", "ledger", "changes", "database", "keys", "removals",
 	// "sessions", "end", or another word for a record of shard migration.
@@ -35,7 +35,7 @@ type ImageRecord struct {
 	DB uint8
 	// Items are the keys that end in a keys record, and Sessions the entries of a
 	// sessions record.
-	Items    []ImageItem
+	Items    []Item
 	Sessions []ImageSession
 	// Damaged has the keys of a keys record whose values cannot be read. Items lacks them.
 	Damaged []*cold.DamageError
@@ -48,7 +48,7 @@ type ImageRecord struct {
 // ImageSession is the remembered state of a session. The reply aliases the
 // record.
 type ImageSession struct {
-	ID    SessionID
+	ID    session.ID
 	Seq   uint64
 	Shard shard.ID
 	Used  int64  // ms of session time
@@ -79,8 +79,8 @@ func (r *ImageReader) load(rec *ImageRecord, p *image.Part, changed uint64) {
 		rec.Damaged = append(rec.Damaged, damage)
 		return
 	}
-	it := ImageItem{Type: p.Type, Key: p.Key, Changed: changed, Expiry: p.Expiry}
-	if p.Type == TypeString {
+	it := Item{Type: p.Type, Key: p.Key, Changed: changed, Expiry: p.Expiry}
+	if p.Type == keyspace.TypeString {
 		it.Value = whole.Value()
 	} else {
 		it.Collection = &Collection{Kind: p.Type, Entries: whole.Entries()}
@@ -93,7 +93,7 @@ func (r *ImageReader) join(p *image.Part) (*Collection, error) {
 	v := r.unfinished
 	r.unfinished = nil
 	switch {
-	case v == nil && p.Type == TypeString:
+	case v == nil && p.Type == keyspace.TypeString:
 		return nil, nil
 	case v == nil && p.First == 0:
 		v, r.key = &Collection{Kind: p.Type, Entries: seq.Seq{Form: p.Form}}, append(r.key[:0], p.Key...)
@@ -157,7 +157,7 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 				r.load(&rec, &e, changed)
 				continue
 			}
-			it := ImageItem{Type: e.Type, Key: e.Key, Changed: changed, Expiry: e.Expiry}
+			it := Item{Type: e.Type, Key: e.Key, Changed: changed, Expiry: e.Expiry}
 			var ordered bool
 			it.Value, ordered = r.strings.Join(&e)
 			if !ordered {
