@@ -17,6 +17,7 @@ const (
 	pipelineLength = 16
 	batchSize      = 25 * pipelineLength
 	batchInterval  = 2 * time.Millisecond
+	firstLogTime   = time.Hour // a real log begins far from 0, which to the watch for mass deletions is the last deletion
 )
 
 // These are the settings of a member with default options on a large machine.
@@ -125,7 +126,7 @@ func (m *member) begin() {
 	m.store.Begin(m.slot, m.logTime())
 }
 
-func (m *member) logTime() int64 { return int64(m.slot) * int64(batchInterval) }
+func (m *member) logTime() int64 { return int64(firstLogTime) + int64(m.slot)*int64(batchInterval) }
 
 // apply executes the batch.
 func (m *member) apply() {
