@@ -14,10 +14,6 @@ import (
 
 // This file gives package audit the facts of the store, and has its public names.
 
-func (s *Store) moment() audit.Moment {
-	return audit.Moment{N: s.appliedInBatch, LogTime: s.logTime, WallOffset: s.wallOffset}
-}
-
 // Deletion is a mass deletion by a client, which an operator should hear of.
 type Deletion = deletions.Deletion
 
@@ -27,10 +23,13 @@ type Undo = undomark.Beginning
 // watchDeletions shows the journal to the watch for mass deletions, before its commit. cmd and a are nil for a step of
 // FT.DROPINDEX DD. Expiry and eviction need no call, because they are no loss.
 func (s *Store) watchDeletions(cmd *Command, a *request.Admission) {
-	f := audit.Facts{
-		Moment: s.moment(), SessionBytes: s.sessions.Bytes(),
-		Dropping: s.indexes.DroppingSince(s.space.Slot), ReadOnly: s.replicaOf.ReadOnly(),
-	}
+	var f audit.Facts // filled in place, because a copy of the moment shows in the cost of each write
+	f.N = s.appliedInBatch
+	f.LogTime = s.logTime
+	f.WallOffset = s.wallOffset
+	f.SessionBytes = s.sessions.Bytes()
+	f.Dropping = s.indexes.DroppingSince(s.space.Slot)
+	f.ReadOnly = s.replicaOf.ReadOnly()
 	s.stats.deletions.Commit(&s.space, cmd, a, &f)
 }
 
@@ -131,7 +130,8 @@ func (s *Store) Value(db int, key []byte) Value {
 
 func (s *Store) traceFacts() audit.TraceFacts {
 	parts := audit.Unjournaled{Indexes: s.indexes.Present(), Programs: s.programs, Users: s.setup.Users, Settings: s.setup.Settings}
-	return audit.TraceFacts{Moment: s.moment(), Unjournaled: parts, Shards: s.shards}
+	moment := audit.Moment{N: s.appliedInBatch, LogTime: s.logTime, WallOffset: s.wallOffset}
+	return audit.TraceFacts{Moment: moment, Unjournaled: parts, Shards: s.shards}
 }
 
 // traceCommand reports the changes of a command before their commit.

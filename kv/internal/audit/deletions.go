@@ -57,16 +57,20 @@ func (d *Deletions) Commit(space *keyspace.Space, cmd *request.Command, a *reque
 	if cmd.FromSource || f.ReadOnly || cmd.Purpose == request.ForMigrate {
 		return
 	}
+	w := deletions.Write{
+		Position: deletions.Position{Slot: space.Slot, N: f.N}, Time: now, Date: f.date(),
+		User: cmd.User, Client: cmd.Client, Command: a.Spec.Name,
+	}
+	if outline.OnlyTakes() && !undoes && !f.Dropping {
+		d.culprits.RecordTaking(&w, outline.Taken)
+		return
+	}
 	d.countEffect(space, f)
 	if undoes {
 		d.discountUndo()
 	}
 	if !f.Dropping && !d.culprits.Needs(&d.effect, now) {
 		return
-	}
-	w := deletions.Write{
-		Position: deletions.Position{Slot: space.Slot, N: f.N}, Time: now, Date: f.date(),
-		User: cmd.User, Client: cmd.Client, Command: a.Spec.Name,
 	}
 	if a.Transaction != nil && d.effect.Flushed > 0 {
 		w.Command = a.Transaction.SoleWrite(a.Spec).Name
@@ -97,7 +101,7 @@ func meetsExpired(c *keyspace.Change, f *Facts) bool {
 // followSize counts the losses and gains in the journal, and returns its outline. It may pause.
 func (d *Deletions) followSize(space *keyspace.Space, f *Facts) deletions.Outline {
 	j := &space.Journal
-	outline := deletions.Outline{Removes: j.LostRange, Takes: j.Taken > j.Unlisted}
+	outline := deletions.Outline{Removes: j.LostRange, Taken: int64(j.Taken - j.Unlisted)}
 	for c := range j.All() {
 		space.Budget.Pass(work.Visit)
 		if meetsExpired(c, f) {
@@ -107,8 +111,13 @@ func (d *Deletions) followSize(space *keyspace.Space, f *Facts) deletions.Outlin
 		if c.Loss.Bytes > 0 {
 			d.decline.check(c, space, f)
 		}
-		outline.Removes = outline.Removes || c.Gone || c.Loss.Keys > 0 // a flush too
-		outline.Creates = outline.Creates || !c.Existed
+		// The journal may move a loss to another record, so neither the flags nor the loss suffice.
+		if c.Gone || c.Loss.Keys > 0 || c.Loss.Bytes > 0 {
+			outline.Removes = true
+		}
+		if !c.Existed || c.Loss.Keys < 0 {
+			outline.Creates = true
+		}
 	}
 	return outline
 }

@@ -63,11 +63,11 @@ func (c *credit) meet(write *Write, taken int64) (newcomer bool) {
 }
 
 // earn adds the credit of a write that has deleted no keys.
-func (c *credit) earn(write *Write, e *Effect) {
+func (c *credit) earn(write *Write, taken int64) {
 	if !c.hasRegular || !bytes.Equal(write.Client, c.regular) {
-		c.meet(write, e.Taken)
+		c.meet(write, taken)
 	}
-	c.jobs = min(c.jobs+e.Taken, maxCredit)
+	c.jobs = min(c.jobs+taken, maxCredit)
 }
 
 // pay adds the credit of a write that has deleted keys, and spends credit on them. It returns false if there is too little.

@@ -176,23 +176,26 @@ func (w *Watch) Forget(undone func(first Position) bool) {
 	}
 }
 
-// Outline is what a glance at a write tells about its [Effect]. A field may be set in vain.
+// Outline is what a glance at a write tells about its [Effect]. A flag may be set in vain.
 type Outline struct {
-	Removes bool // keys, or a range of elements
-	Takes   bool // elements from a queue
-	Creates bool // keys
+	Removes bool  // keys, much of a key, or a range of elements
+	Creates bool  // keys
+	Taken   int64 // exactly [Effect.Taken]
 }
+
+// OnlyTakes reports whether a write does no more than a pop that leaves its key.
+func (o Outline) OnlyTakes() bool { return o.Taken > 0 && !o.Removes && !o.Creates }
 
 // MayNeed reports whether [Watch.Record] may need a write with that outline at a log time. Most writes need no description,
 // because new keys count only while they can make up for a run.
 func (w *Watch) MayNeed(o Outline, now time.Duration) bool {
-	return o.Removes || o.Takes || o.Creates && now-w.deletedAt <= pause
+	return o.Removes || o.Taken > 0 || o.Creates && now-w.deletedAt <= pause
 }
 
 // Needs reports whether [Watch.Record] needs a write with that effect at a log time.
 func (w *Watch) Needs(e *Effect, now time.Duration) bool {
 	removes := e.deleted() > 0 || e.Flushed > 0 || e.trim.lost > 0
-	return w.MayNeed(Outline{Removes: removes, Takes: e.Taken > 0, Creates: len(e.families) > 0}, now)
+	return w.MayNeed(Outline{Removes: removes, Taken: e.Taken, Creates: len(e.families) > 0}, now)
 }
 
 // Record counts a write, after which the data has a size. It keeps no reference to the write.
@@ -210,7 +213,7 @@ func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
 		v = w.recordDeletion(p, write, e, after)
 	} else {
 		if !largeTrim { // no worker has taken those jobs
-			p.credit.earn(write, e)
+			p.credit.earn(write, e.Taken)
 		}
 		p.deleters.makeUp(e)
 		p.others.makeUp(e)
@@ -222,6 +225,9 @@ func (w *Watch) Record(write *Write, e *Effect, after Size) (v Verdict) {
 	}
 	return v
 }
+
+// RecordTaking is [Watch.Record] for a write that [Outline.OnlyTakes]. It changes no loss, so only the credit of its program grows.
+func (w *Watch) RecordTaking(write *Write, taken int64) { w.programOf(write).credit.earn(write, taken) }
 
 // count adds a write to the losses of all programs.
 func (w *Watch) count(e *Effect, paid bool) {
