@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/shortage"
 )
@@ -13,14 +14,7 @@ import (
 // script. [request.Admission.Admit] needs only the arguments. [shortage.Check] depends on the state.
 
 // admission is an admitted command with what belongs to one execution of it.
-type admission struct {
-	request.Admission
-
-	hold replyHold
-	read readLimit
-
-	deferredRefusal string // see [Store.refuseOrDefer]
-}
+type admission struct{ exec.Request }
 
 // admitKeys checks the keys of a command that is no transaction.
 func admitKeys(s *Spec, args [][]byte) (a admission, refusal string) {
@@ -36,7 +30,7 @@ func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	if cmd.DB != 0 && s.Sharded() {
 		return a, command.ErrSelectSharded
 	}
-	refusal = a.Admit(commands, cmd.Args, &request.Pacer{Pause: s.pausing.pause})
+	refusal = a.Admit(commands, cmd.Args, &request.Pacer{Pause: s.exec.Pausing.Pause})
 	switch {
 	case refusal != "":
 	case a.Crossed && s.Sharded():
@@ -71,10 +65,10 @@ func (s *Store) checkShortage(cmd *Command, a *admission) shortage.Verdict {
 // refuseOrDefer returns the error for a command that must not run now, or "". It notes one that must wait for the end of the command.
 func (s *Store) refuseOrDefer(cmd *Command, a *admission) string {
 	verdict := s.checkShortage(cmd, a)
-	a.deferredRefusal = verdict.Deferred
+	a.IfCreated = verdict.Deferred
 	return verdict.Refusal
 }
 
 func (s *Store) loadedPrograms() shortage.Programs {
-	return shortage.Programs{Set: s.programs, Pause: s.pausing.pause, PauseInterval: s.pausing.interval}
+	return shortage.Programs{Set: s.programs, Pause: s.exec.Pausing.Pause, PauseInterval: s.exec.Pausing.Interval}
 }

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
@@ -149,4 +150,27 @@ const (
 	MaxFirstArgs   = request.MaxFirstArgs
 	MaxTransaction = request.MaxTransaction
 	MaxWatched     = request.MaxWatched
+)
+
+// The names of package exec that callers need.
+type (
+	// Tally counts the commands inside transactions and scripts.
+	Tally = exec.Tally
+	// Profiler is a [Tally] that also takes times.
+	Profiler = exec.Profiler
+	// Inner is an executed command of a transaction or script.
+	Inner = exec.Inner
+	// Overrun describes a command that was refused for its time or its working memory.
+	Overrun = exec.Overrun
+	// Publication is a message for the subscribers of a channel.
+	Publication = exec.Publication
+	// Scope selects the subscribers that a publication can reach.
+	Scope = exec.Scope
+)
+
+// The scopes.
+const (
+	ToCluster = exec.ToCluster
+	ToGroup   = exec.ToGroup
+	ToShard   = exec.ToShard
 )

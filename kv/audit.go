@@ -83,8 +83,8 @@ func (e *storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byt
 func (s *Store) recordForCluster(c *command.Call, reason string, example func() [][]byte) {
 	kind := audit.CallKind{Spec: c.Spec, Reason: reason}
 	s.stats.clusterCheck.Record(kind, c.Now+s.wallOffset, example)
-	if s.trial.holding {
-		s.trial.misfits = append(s.trial.misfits, kind)
+	if s.exec.Held.Holding() {
+		s.exec.Held.OnDrop(func() { s.stats.clusterCheck.TakeBack(kind) })
 	}
 }
 
@@ -115,7 +115,10 @@ const (
 )
 
 // Trace makes the store report each further effect of its log. It is for tools, and slows down writes. It changes no reply and no digest.
-func (s *Store) Trace(report func(*Effect)) { s.tracer.Start(&s.space, s.traceFacts(), report) }
+func (s *Store) Trace(report func(*Effect)) {
+	s.tracer.Start(&s.space, s.traceFacts(), report)
+	s.plan.current = false
+}
 
 // TraceUnchanged makes a store that has a [Store.Trace] also report the existing keys that a logged write was to change, and has left
 // as they were, as PERSIST does without a deadline. Both values of each change are the same. Pops and blocking commands do not count.
@@ -135,9 +138,10 @@ func (s *Store) traceFacts() audit.TraceFacts {
 }
 
 // traceCommand reports the changes of a command before their commit.
-func (s *Store) traceCommand(cmd *Command, a *admission) {
+func (s *Store) traceCommand(a *admission) {
+	cmd, _ := s.exec.Running()
 	switch {
-	case !s.tracer.On():
+	case a == nil || !s.tracer.On():
 	case a.Spec.Name == eviction.CommandName && !cmd.FromSource:
 		s.traceRemovals(ByEviction, 0)
 	default:

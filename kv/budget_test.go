@@ -289,7 +289,7 @@ func (h *hostile) restock() {
 	}
 	h.s.space.Remove(&h.s.space.DBs[0], shard.Of([]byte("{a}")), []byte("{a}x"))
 	h.s.space.Remove(&h.s.space.DBs[1], shard.Of([]byte("{a}")), []byte("{a}v"))
-	h.s.commit()
+	h.s.commitRemovals()
 	h.s.Apply(nil, h.prepare(words("SCRIPT LOAD $endless")()))
 	if h.s.programs.Library("l") == nil {
 		h.s.Apply(nil, h.prepare(words("FUNCTION LOAD $library")()))

@@ -346,7 +346,7 @@ func runWithin(s *Store, budget *work.Budget, args [][]byte) []byte {
 	s.connect(&c, 0)
 	c.Run(spec)
 	if before.Len() == 0 && slices.Contains(bulkKeys, string(args[1])) {
-		s.commit()
+		s.commitRemovals()
 	} else {
 		s.space.RollBack()
 	}
@@ -402,7 +402,7 @@ func TestBulkWorkIgnoresTheShapeOfTrees(t *testing.T) {
 			v.Splice(i, i+69)
 		}
 		v.Save()
-		b.commit()
+		b.commitRemovals()
 	}
 	for _, line := range bulkCases {
 		var spent, held [2]int64

@@ -1,6 +1,8 @@
 package kv
 
-import "diskv/kv/internal/shortage"
+import (
+	"diskv/kv/internal/exec"
+)
 
 // Producers keep trying when a queue has filled the memory. If only the log could refuse them, each attempt would take its whole size
 // in the log and in the archive. So a trial (dry_run.go) may give that refusal too, if the next slot would:
@@ -11,21 +13,11 @@ import "diskv/kv/internal/shortage"
 //
 // In any doubt the trial is declined, and the log decides.
 
-// earlyRefusals is the part of a [trial] for full memory.
-type earlyRefusals struct {
-	allowed   bool  // see [Store.AllowRefusals]
-	nextLimit int64 // the same
-
-	on       bool // the present trial may refuse
-	given    bool // it has refused a command
-	readTime bool // its script has read the clock, so only a refusal can stand
-}
-
 // AllowRefusals says whether the following queries may be any write, and get the refusal of full memory. nextLimit is the
 // argument that [Store.LimitMemory] would get for the next batch. All such queries must be linearizable for the whole state.
 func (s *Store) AllowRefusals(allowed bool, nextLimit int64) {
-	s.trial.refusals.allowed = allowed
-	s.trial.refusals.nextLimit = nextLimit
+	s.queries.mayRefuse = allowed
+	s.queries.nextLimit = nextLimit
 }
 
 // RefusesGrowth reports whether the memory is full, and no eviction will change that.
@@ -43,42 +35,19 @@ func (s *Store) staysFull(nextLimit int64) bool {
 }
 
 // tryForRefusal is [Store.try] after [Store.AllowRefusals].
-func (s *Store) tryForRefusal(dst []byte, now int64, a *admission) dryRun {
-	r := &s.trial.refusals
+func (s *Store) tryForRefusal(way exec.Way, dst []byte, a *admission) (reply []byte, retry bool) {
 	switch {
 	case s.isRepeated(&s.decoded):
-		return dryRun{reply: dst}
-	case !s.staysFull(r.nextLimit):
-		return s.runDry(dst, now, a, forReply)
-	case s.space.Due <= now/nanosPerMilli:
-		return dryRun{reply: dst, retry: true}
+		return dst, false
+	case !s.staysFull(s.queries.nextLimit):
+		return s.runTrial(way, dst, a)
+	case s.space.Due <= way.Now:
+		return dst, true
 	}
 	reserve := s.drain
 	s.drain.Follow(s.memory())
-	r.on = true
-	result := s.runDry(dst, now, a, forReply)
-	*r = earlyRefusals{allowed: r.allowed, nextLimit: r.nextLimit}
+	way.MayRefuse = true
+	reply, retry = s.runTrial(way, dst, a)
 	s.drain = reserve
-	return result
-}
-
-// take notes the refusal of a command, and returns whether the present trial may give it.
-func (r *earlyRefusals) take(refusal string) bool {
-	stands := r.on && refusal == OutOfMemory
-	r.given = r.given || stands
-	return stands
-}
-
-// refusalBeforeRun returns the error with which the log would refuse a write without running it, or "".
-func (s *Store) refusalBeforeRun(cmd *Command, a *admission) string {
-	if !s.trial.refusals.on || shortage.MayFindPresent(s.level, a.Spec) {
-		return ""
-	}
-	return s.checkShortage(cmd, a).Refusal
-}
-
-// needsLogForTime reports whether a trial has read the clock, and has ended with another reply than a refusal.
-func (r *earlyRefusals) needsLogForTime(reply []byte) bool {
-	isRefusal := r.given && failedAt(reply, 0)
-	return r.readTime && !isRefusal
+	return reply, retry
 }

@@ -5,7 +5,9 @@ import (
 
 	"diskv/internal/redis/rdb"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -17,7 +19,7 @@ func (s *Store) connect(c *command.Call, db uint8) {
 	c.Env, c.Space, c.DBs, c.DB = (*storeEnv)(s), &s.space, &s.space.DBs, &s.space.DBs[db]
 	c.Settings = &s.setup.Settings
 	c.Level = s.level
-	c.Lookups = &s.stats.lookups.present
+	c.Lookups = &s.exec.Lookups
 	c.Recent = &s.caches.estimates
 	c.RecentNodes = &s.caches.nodes
 }
@@ -41,29 +43,10 @@ func (e *storeEnv) Chance(c *command.Call) *rand.Rand {
 	if c.InScript {
 		return rand.New(new(e.scripting.host.drawFor(c)))
 	}
-	return rand.New(new(e.nextSource(c.Now, c.Logged)))
+	return rand.New(new(e.exec.NextSource(c)))
 }
 
 func (e *storeEnv) Decoder() *rdb.Decoder { return &e.caches.decoder }
-
-// seededDraws has the random numbers of the present logged command, if its member has given it a seed.
-type seededDraws struct {
-	on          bool
-	seed, drawn uint64
-}
-
-func (e *storeEnv) nextSource(now int64, logged bool) rand.PCG {
-	if seeded := &e.seeded; logged && seeded.on {
-		seeded.drawn++
-		return *rand.NewPCG(seeded.seed, seeded.drawn)
-	}
-	draws := &e.caches.drawn
-	if logged {
-		draws = &e.drawnInBatch
-	}
-	*draws++
-	return *rand.NewPCG(uint64(now)^e.store().space.Slot<<32, *draws)
-}
 
 func (e *storeEnv) Position(c *command.Call, cursor uint64) (shard.ID, []byte) {
 	return shard.ID(cursor % shard.Count), []byte(e.caches.scans.Position(c, cursor))
@@ -78,8 +61,8 @@ func (e *storeEnv) Prefetch(db *keyspace.Database, keys [][]byte, step int) {
 }
 
 func (e *storeEnv) Access(c *command.Call, it, before keyspace.Item) {
-	if e.trial.holding {
-		e.trial.accessed = append(e.trial.accessed, deferredAccess{c.DB.Number, it})
+	if e.exec.Held.Holding() {
+		e.exec.Held.Access(c.DB.Number, it)
 		return
 	}
 	e.store().access(c, it, before)
@@ -90,11 +73,11 @@ func (e *storeEnv) Use(c *command.Call, it keyspace.Item) (idle, counter int64) 
 }
 
 func (e *storeEnv) Notify(db uint8, class Events, event string, key []byte) {
-	e.publisher.notify(e.setup.Settings.Events, db, class, event, key)
+	e.exec.Publisher.Notify(e.setup.Settings.Events, db, class, event, key)
 }
 
 func (e *storeEnv) NotifyFields(db uint8, event string, key []byte, fields [][]byte) {
-	e.publisher.notifyFields(e.setup.Settings.Events, db, event, key, fields)
+	e.exec.Publisher.NotifyFields(e.setup.Settings.Events, db, event, key, fields)
 }
 
 func (e *storeEnv) Withholds(db uint8, key []byte) bool {
@@ -105,4 +88,29 @@ func (e *storeEnv) Read(key []byte) {
 	if e.observers.wantsReads() {
 		e.observers.reads.add(e.observers.cache, key, e.space.Journal.Changes)
 	}
+}
+
+func (e *storeEnv) Executor() *exec.Executor { return &e.exec }
+
+// The methods of [exec.Host].
+
+func (e *storeEnv) Replan()          { e.store().replan() }
+func (e *storeEnv) Reap(n int)       { e.store().reapMany(n) }
+func (e *storeEnv) WantsReads() bool { return e.observers.wantsReads() }
+
+func (e *storeEnv) Unchanged(c *command.Call, watched []request.WatchedKey) bool {
+	return e.store().unchanged(c, watched)
+}
+
+func (e *storeEnv) SetInTransaction(in bool) {
+	if in {
+		e.scripting.compiled.BeginTransaction()
+	} else {
+		e.scripting.compiled.EndTransaction()
+	}
+}
+
+func (e *storeEnv) CountAccess(db uint8, it keyspace.Item, now int64) {
+	e.work++ // varies the draws of LFU
+	e.store().access(&command.Call{Now: now, Budget: &e.exec.Budget, DB: &e.space.DBs[db]}, it, it)
 }

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/script"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 )
@@ -54,8 +55,8 @@ func eval(c *command.Call) {
 		return
 	}
 	sha := storeOf(c).scripting.names.Of(c.Args[1], c.Budget.Pass)
-	if store := storeOf(c); store.trial.running && !store.trial.atReplica && !c.LowDisk && store.programs.Script(sha) == nil {
-		c.Budget.Abandon(errNeedsLog) // which stores it
+	if leavesScriptsToLog(c) && !c.LowDisk && storeOf(c).programs.Script(sha) == nil {
+		c.NeedLog() // which stores it
 		return
 	}
 	defer limitScript(c, sha).End()
@@ -68,7 +69,7 @@ func eval(c *command.Call) {
 			return
 		}
 	}
-	onlyReads := !c.Spec.IsWrite() || storeOf(c).trial.running && storeOf(c).trial.atReplica
+	onlyReads := !c.Spec.IsWrite() || c.Mode.IsDry() && !leavesScriptsToLog(c)
 	if !known && !onlyReads && mayKeepSource(c) {
 		keep(c, s, program.Evaluated)
 	} else if !known && !c.Logged && onlyReads {
@@ -76,6 +77,9 @@ func eval(c *command.Call) {
 	}
 	runScript(c, s)
 }
+
+// leavesScriptsToLog reports whether a call is a dry run that knows only the scripts of the group, because the log can store new ones.
+func leavesScriptsToLog(c *command.Call) bool { return c.Mode.IsDry() && !exec.Of(c).Way().AtReplica }
 
 // mayKeepSource reports whether the disks let EVAL store its script. A worker that gets NOSCRIPT would otherwise put the
 // whole source into the log for each job. A refusal of the call undoes the storing.
@@ -114,8 +118,8 @@ func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
 		s.programs = s.programs.Called(called.SHA)
 		c.Budget.Pass(work.Program)
 	case !s.programs.Crowded(kind, roomFor(c, kind)):
-	case s.trial.running && !s.trial.atReplica && s.trial.purpose == forReply && !c.LowDisk:
-		c.Budget.Abandon(errNeedsLog)
+	case leavesScriptsToLog(c) && c.Mode == command.Trial && !c.LowDisk:
+		c.NeedLog()
 		return false
 	default:
 		s.scripting.noteUse(called.SHA)
@@ -129,7 +133,7 @@ func noteCall(c *command.Call, called *script.Script) (goesOn bool) {
 // findScript returns a script of the group, for a read-only command outside the log also one of this member, or nil.
 func findScript(c *command.Call, sha string) *script.Script {
 	s := storeOf(c)
-	if known := s.programs.Script(sha); known != nil || c.Logged || s.trial.running && !s.trial.atReplica {
+	if known := s.programs.Script(sha); known != nil || c.Logged || leavesScriptsToLog(c) {
 		return known
 	}
 	return s.scripting.read.Get(s.programs, sha)
@@ -198,7 +202,7 @@ func scriptLoad(c *command.Call) {
 		return
 	}
 	sha := script.Digest(c.Args[2], c.Budget.Pass)
-	if c.Trial && !storeOf(c).programs.KeepsLoaded(sha, roomFor(c, program.Loaded)) {
+	if c.StopsAtChange && !storeOf(c).programs.KeepsLoaded(sha, roomFor(c, program.Loaded)) {
 		c.NeedLog()
 		return
 	}
@@ -207,7 +211,7 @@ func scriptLoad(c *command.Call) {
 	if s == nil || !storable(c, s.Source, s.Weight) {
 		return
 	}
-	if !c.Trial {
+	if !c.StopsAtChange {
 		keep(c, s, program.Loaded)
 	}
 	c.Out = resp.AppendBulkString(c.Out, s.SHA)

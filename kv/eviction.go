@@ -61,13 +61,13 @@ func (s *Store) evict(db *keyspace.Database, key []byte) {
 	if _, existed := s.space.Remove(db, shard.Of(key), key); existed {
 		s.space.LastChange().Loss = keyspace.Loss{}
 	}
-	s.publisher.notify(s.setup.Settings.Events, db.Number, command.EvictedEvents, "evicted", key)
+	s.exec.Publisher.Notify(s.setup.Settings.Events, db.Number, command.EvictedEvents, "evicted", key)
 	s.stats.evicted++
 }
 
 // access counts an access to it. The counter continues that of the item before.
 func (s *Store) access(c *command.Call, it, before keyspace.Item) {
-	s.attempt.accesses++
+	s.accesses++
 	s.caches.eviction.Access(c, &s.setup.Settings, it, before, uint64(s.work))
 }
 

@@ -13,14 +13,11 @@ import (
 // log time, and commands do not see a key after its deadline. The removal follows in small steps that are part
 // of applying the log, because a million keys with one deadline would otherwise stop the group.
 
-// The number of expired keys, fields and sessions that each batch and each command
-// removes. A command that adds more expiring keys removes as many, so removal keeps
+// reapPerBatch is the number of expired keys, fields and sessions that each batch removes, and each command
+// removes [exec.ReapPerCommand]. A command that adds more expiring keys removes as many, so removal keeps
 // up with any load. A million keys with the same deadline delay nobody. The
 // numbers belong to the log format, because every replica must use the same.
-const (
-	reapPerBatch   = 512
-	reapPerCommand = 2
-)
+const reapPerBatch = 512
 
 // reap removes up to n expired sessions, keys and fields. It removes fewer if they make much work for indexes.
 func (s *Store) reap(n int) {
@@ -45,11 +42,11 @@ func (s *Store) reap(n int) {
 			continue
 		}
 		s.space.Remove(db, next.Shard, first.Item.Key())
-		s.publisher.notify(s.setup.Settings.Events, db.Number, command.ExpiredEvents, "expired", first.Item.Key())
+		s.exec.Publisher.Notify(s.setup.Settings.Events, db.Number, command.ExpiredEvents, "expired", first.Item.Key())
 	}
 	s.space.ResetDue(s.sessions.NextEnd())
 	s.traceRemovals(ByExpiry, 0)
-	s.commit()
+	s.commitRemovals()
 	s.reaping = false
 }
 
@@ -57,7 +54,7 @@ func (s *Store) reap(n int) {
 func (s *Store) reapMany(n int) {
 	for ; n > reapPerBatch && s.now() >= s.space.Due; n -= reapPerBatch {
 		s.reap(reapPerBatch)
-		if p := &s.pausing; p.pause != nil && !p.pause() {
+		if p := &s.exec.Pausing; p.Pause != nil && !p.Pause() {
 			return
 		}
 	}
@@ -110,13 +107,13 @@ func (s *Store) reapFields(db *keyspace.Database, id shard.ID, limit int) (used 
 	}
 	s.work += int64(used) * work.Key
 	s.space.Journal.ExpiredFields += n
-	s.publisher.notify(s.setup.Settings.Events, db.Number, command.FieldEvents, "hexpired", key)
+	s.exec.Publisher.Notify(s.setup.Settings.Events, db.Number, command.FieldEvents, "hexpired", key)
 	if len(names) > 0 {
-		s.publisher.notifyFields(s.setup.Settings.Events, db.Number, "hexpired", key, names)
+		s.exec.Publisher.NotifyFields(s.setup.Settings.Events, db.Number, "hexpired", key, names)
 	}
 	if n == h.Fields || s.indexes.AwaitsDeletion(db.Number, old) { // a drop would take the change for a write, and spare the key
 		s.space.Remove(db, id, key)
-		s.publisher.notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
+		s.exec.Publisher.Notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
 	} else {
 		it := keyspace.NewCollection(TypeHash, key, h.WithoutEarliest(n), old.Expiry())
 		copy(it.Piece.Access(), old.Piece.Access())

@@ -53,11 +53,11 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 	dropSlot := s.indexes.NextDrop()
 	s.indexes.StepDrop(allowance, func(db *keyspace.Database, id shard.ID, key []byte) {
 		s.space.Remove(db, id, key)
-		s.publisher.notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
+		s.exec.Publisher.Notify(s.setup.Settings.Events, db.Number, command.GenericEvents, "del", key)
 	})
 	s.traceRemovals(ByIndexDrop, dropSlot)
 	s.watchDeletions(nil, nil)
-	s.commit()
+	s.commitRemovals()
 	s.reaping = false
 }
 

@@ -16,7 +16,7 @@ func (s *Store) LocalReads() bool { return s.setup.Settings.LocalReads != 0 && !
 
 // OverestimateTime says whether the time of the following queries is only an upper bound. A query that would
 // show the time then has no answer, like one that meets a key which expires before it.
-func (s *Store) OverestimateTime(over bool) { s.leased.timeIsBound = over }
+func (s *Store) OverestimateTime(over bool) { s.queries.timeIsBound = over }
 
 // Footprint calls visit for the keys that a command of the log may change, or that a query may read, in any
 // database. It returns false if more is possible: other keys, users, settings or shards. It may be called
@@ -31,8 +31,7 @@ func (s *Store) Footprint(encoded []byte, visit func(key []byte)) (named bool) {
 
 // leasedReads is the state of this process for reads under a lease.
 type leasedReads struct {
-	timeIsBound bool // see Store.OverestimateTime
-	decoded     Command
+	decoded Command
 }
 
 // maxFootprint is the number of arguments from which a question to the leader costs less than a look at the keys.

@@ -8,6 +8,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 )
 
@@ -21,49 +22,27 @@ import (
 //  1. A logged read has a reply that a snapshot or a session keeps, or no later command of its count runs.
 //  2. Only the state and the command decide that, and never the memory, the disk or the cache of one member.
 
-// The limits of a logged read. They belong to the log format.
-const (
-	loggedReadWork   = 2 << 20
-	loggedReadMemory = 8 << 20
-	// keptForReads divides the memory for the replies of an origin or of proxies. The rest is for writes, which cannot give way.
-	keptForReads = 2
-)
-
-// readLimit is the part of an admission for a logged read that may be sent back.
-type readLimit struct {
-	applies bool
-	reply   int64 // its most bytes
-}
-
-// exceeded reports whether a reply of some size sends the read back.
-func (l readLimit) exceeded(size int) bool { return l.applies && int64(size) > l.reply }
+// keptForReads divides the memory for the replies of an origin or of proxies. The rest is for writes, which cannot give way.
+// It belongs to the log format.
+const keptForReads = 2
 
 // limitOfRead returns the limit of a command that its pipeline has admitted.
-func (s *Store) limitOfRead(cmd *Command, a *admission) readLimit {
+func (s *Store) limitOfRead(cmd *Command, a *admission) exec.ReadLimit {
 	switch {
 	case a.Write || !cmd.OpensCount && !cmd.Counted || !s.has(release.BoundedLoggedReads):
-		return readLimit{}
+		return exec.ReadLimit{}
 	case cmd.Owner == OwnedByProxy:
-		return readLimit{true, s.pipeline.replies.bound}
+		return exec.ReadLimit{Applies: true, Reply: s.pipeline.replies.bound}
 	case cmd.Session.IsValid():
-		return readLimit{} // its client repeats it as it is
+		return exec.ReadLimit{} // its client repeats it as it is
 	}
 	kept := origin.MaxReplies/keptForReads - s.origins.Unconfirmed(s.pipeline.origin)
-	return readLimit{true, min(s.pipeline.replies.bound, int64(kept))}
-}
-
-// limitReadBudget lowers the new budget of a logged read.
-func (s *Store) limitReadBudget() {
-	s.budget.LimitTo(loggedReadWork)
-	s.budget.LimitMemory(min(s.budget.Spare(), loggedReadMemory))
+	return exec.ReadLimit{Applies: true, Reply: min(s.pipeline.replies.bound, int64(kept))}
 }
 
 // sendReadBack ends a logged read that has overdrawn its budget, and the rest of its pipeline. Only a proxy can repeat its own
 // operation as a query, because it must have the reply before the next write.
 func (s *Store) sendReadBack(dst []byte, cmd *Command) []byte {
-	s.observers.reads.clear()
-	s.space.RollBack()
-	s.publisher.pending = nil
 	s.pipeline.replies.full = true
 	if cmd.Owner == OwnedByProxy {
 		return resp.AppendError(dst, verdict.LongRead)

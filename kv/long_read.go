@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/paging"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/work"
@@ -59,7 +60,7 @@ func (s *Store) beginRead(c command.Call, a admission) *LongRead {
 	r.loan = s.space.Lend()
 	v := &r.call
 	var ids []shard.ID
-	if s.attempt.riding {
+	if c.Mode == command.Rider {
 		ids = shardsOf(&a, s.decoded.Args)
 	}
 	if ids != nil {
@@ -152,7 +153,7 @@ func (r *LongRead) send(part []byte) {
 		return
 	}
 	if !r.begun {
-		r.begun, r.failed = true, failedAt(part, 0)
+		r.begun, r.failed = true, command.FailedAt(part, 0)
 	}
 	if r.resp2 {
 		r.converted, _ = r.converter.Append(r.converted[:0], part) // commands write only well-formed parts
@@ -222,8 +223,7 @@ type viewEnv struct {
 }
 
 func (s *Store) newViewEnv() viewEnv {
-	s.caches.drawn++
-	return viewEnv{settings: s.setup.Settings, sharded: s.Sharded(), wallOffset: s.wallOffset, seed: s.caches.drawn, counted: s.attempt.accesses}
+	return viewEnv{settings: s.setup.Settings, sharded: s.Sharded(), wallOffset: s.wallOffset, seed: s.exec.NextSeed(), counted: s.accesses}
 }
 
 func (e *viewEnv) Sharded() bool              { return e.sharded }
@@ -311,17 +311,13 @@ func (s *Store) Settle(notes *ReadNotes) {
 		c.DB = &s.space.DBs[a.db]
 		s.access(&c, a.item, a.item)
 	}
-	pending := s.publisher.pending
-	s.publisher.pending = nil
+	own := exec.Publisher{Listener: s.exec.Publisher.Listener} // a paused command may have messages
 	for _, e := range notes.events {
-		s.publisher.notify(s.setup.Settings.Events, e.db, e.class, e.name, e.key)
+		own.Notify(s.setup.Settings.Events, e.db, e.class, e.name, e.key)
 	}
-	for p := range work.PileOf(&s.publisher.pending).All() {
-		s.publisher.listener(*p)
-	}
-	s.publisher.pending = pending
-	notes.counted.passTo(s.counting.tally)
-	s.stats.lookups.total.Add(notes.lookups)
+	own.Deliver(c.Budget)
+	notes.counted.passTo(s.exec.Counting.Tally())
+	s.stats.lookups.Add(notes.lookups)
 }
 
 // countedCommands keeps the commands of a long transaction for a [Tally].

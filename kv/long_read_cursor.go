@@ -12,7 +12,9 @@ var (
 	_ search.Pager = (*viewEnv)(nil)
 )
 
-func (e *storeEnv) MayMoveToView() bool { return e.attempt.running && e.admitted.Transaction == nil }
+func (e *storeEnv) MayMoveToView() bool {
+	return e.exec.Way().Allowance.Limits() && e.admitted.Transaction == nil
+}
 func (*storeEnv) Cursors() paging.Table { return nil }
 
 func (*viewEnv) MayMoveToView() bool     { return false }

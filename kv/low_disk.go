@@ -1,10 +1,9 @@
 package kv
 
 import (
-	"slices"
-
 	"diskv/internal/redis/verdict"
-	"diskv/kv/internal/request"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
 )
@@ -52,9 +51,9 @@ func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) (refu
 func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission)) {
 	outer := s.values.Begin(spill.Outside)
 	defer s.values.Resume(outer)
-	pausing := s.pausing.pause
-	s.pausing.pause = nil
-	defer func() { s.pausing.pause = pausing }()
+	pausing := s.exec.Pausing.Pause
+	s.exec.Pausing.Pause = nil
+	defer func() { s.exec.Pausing.Pause = pausing }()
 	defer s.endCommand()
 	cmd := &s.decoded
 	if cmd.Decode(encoded, s.level) != nil {
@@ -94,7 +93,7 @@ func (s *Store) refuseGrowth(now int64, a *admission) string {
 	if !shortage.MayFindPresent(s.level, a.Spec) {
 		return verdict.LowDisk
 	}
-	if effect := s.foresee(now, a); effect == dryChanges {
+	if effect := s.foresee(now, a); effect == exec.Changes {
 		return verdict.LowDisk
 	}
 	return ""
@@ -102,29 +101,20 @@ func (s *Store) refuseGrowth(now int64, a *admission) string {
 
 // refuseScripts runs the decoded call or transaction dry to its end, and returns its error or "".
 func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
-	effect := dryUnknown
-	if !s.replicaOf.Withholds(&a.Admission) && a.mayRunToEnd() {
-		effect = s.runDry(nil, now, a, forRefusal).effect
+	effect := exec.Unknown
+	if !s.replicaOf.Withholds(&a.Admission) && exec.MayRehearse(&a.Admission) {
+		effect = s.effectOfDryRun(command.Rehearsal, now, a)
 	}
 	switch {
-	case effect == dryRefused:
+	case effect == exec.Refused:
 		return verdict.LowDisk
-	case effect == dryUnchanged:
+	case effect == exec.Unchanged:
 		return s.lowDisk.AdmitInVain(size)
-	case effect == dryUnknown && s.lowDisk.IsSpent():
+	case effect == exec.Unknown && s.lowDisk.IsSpent():
 		return verdict.NoSpaceForIdleWrites
 	}
 	return ""
 }
-
-// mayRunToEnd reports whether a dry run can roll back all plain writes of a transaction. The host of a script checks its commands.
-func (a *admission) mayRunToEnd() bool {
-	lasts := func(c request.Part) bool { return c.Write && !c.Spec.RunsScript() && !rollsBack(c.Spec) }
-	return a.Transaction == nil || !slices.ContainsFunc(a.Transaction.Commands, lasts)
-}
-
-// rollsBack reports whether a write leaves no trace in a dry run. A message leaves only when its command commits.
-func rollsBack(spec *Spec) bool { return undoableWrites[spec] || spec.Flags&PubSub != 0 }
 
 // mayRewrite reports whether a write may change a value that is on disk. A script need not declare its keys, so it counts once the
 // changed values have filled their memory.

@@ -1,10 +1,8 @@
 package kv
 
 import (
-	"slices"
-	"strings"
-
-	"diskv/kv/internal/request"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/shortage"
 )
 
@@ -17,43 +15,18 @@ import (
 //
 // Only changes of keys are undone outside the log. Any other write passes, such as FT.DROPINDEX, unless it loads a program again.
 
-// undoableWrites change only keys.
-var undoableWrites = func() map[*Spec]bool {
-	specs := make(map[*Spec]bool)
-	for _, named := range keyCommands {
-		for _, s := range append([]*Spec{named}, named.Subcommands...) {
-			takesKeys := s.FirstKey != 0 || s.Flags&MovableKeys != 0
-			if s.IsWrite() && takesKeys && !s.RunsScript() && !isOwn(s) {
-				specs[s] = true
-			}
-		}
-	}
-	return specs
-}()
-
-// isOwn reports whether a command is one that Redis lacks. Members and tools send those.
-func isOwn(s *Spec) bool { return strings.HasPrefix(s.Name, "diskv.") }
-
-// isUndoable reports whether a trial can undo a plain write or a transaction.
-func (a *admission) isUndoable() bool {
-	if a.Transaction == nil {
-		return undoableWrites[a.Spec]
-	}
-	return !slices.ContainsFunc(a.Transaction.Commands, func(c request.Part) bool { return c.Write && !undoableWrites[c.Spec] && !c.Spec.RunsScript() })
-}
-
 // foresee runs the decoded write dry, as on a low disk. It must be undoable.
-func (s *Store) foresee(now int64, a *admission) dryEffect {
+func (s *Store) foresee(now int64, a *admission) exec.Effect {
 	s.decoded.LowDisk = true
-	return s.runDry(nil, now, a, forEffect).effect
+	return s.effectOfDryRun(command.Probe, now, a)
 }
 
 // MayBeIdle reports whether an encoded write may change nothing, so that a low disk should not take it unchecked. That is false
 // for a single script. As with [Store.RefuseOnLowDisk], now is the log time in ns, and no other command may be under way.
 func (s *Store) MayBeIdle(encoded []byte, now int64) bool {
-	effect := dryChanges
+	effect := exec.Changes
 	s.examineWrite(encoded, func(cmd *Command, a *admission) { effect = s.idleEffect(cmd, a, now) })
-	return effect != dryChanges
+	return effect != exec.Changes
 }
 
 // AdmitIdle counts such a write that is about to enter the log, if it changes nothing. It returns the error instead if the write
@@ -63,7 +36,7 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 		if a.MayGrow {
 			return
 		}
-		if effect := s.idleEffect(cmd, a, now); effect == dryUnchanged {
+		if effect := s.idleEffect(cmd, a, now); effect == exec.Unchanged {
 			refusal = s.lowDisk.AdmitInVain(int64(len(encoded)))
 		}
 	})
@@ -71,17 +44,17 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 }
 
 // idleEffect runs the decoded write dry if it may be idle. Any other one counts as a change.
-func (s *Store) idleEffect(cmd *Command, a *admission, now int64) dryEffect {
+func (s *Store) idleEffect(cmd *Command, a *admission, now int64) exec.Effect {
 	if !s.isJudgedAsIdle(cmd, a) {
-		return dryChanges
+		return exec.Changes
 	}
 	reloads, cost := s.loadedPrograms().Reloads(s.level, a.Spec, cmd.Args)
 	s.work += cost
 	switch {
 	case reloads:
-		return dryUnchanged
-	case !a.isUndoable():
-		return dryChanges
+		return exec.Unchanged
+	case !exec.IsUndoable(&a.Admission):
+		return exec.Changes
 	}
 	return s.foresee(now, a)
 }

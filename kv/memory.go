@@ -39,7 +39,10 @@ func (s *Store) LimitMemory(bytes int64) {
 // LimitWorkingMemory bounds the memory that each of the following commands may add while it runs:
 // new values, undo records, publications, its reply, and the values of scripts. 0 means no bound.
 // The log carries the bound with each batch. It counts from feature level 0.2 on.
-func (s *Store) LimitWorkingMemory(bytes int64) { s.workingMemory = bytes }
+func (s *Store) LimitWorkingMemory(bytes int64) {
+	s.workingMemory = bytes
+	s.plan.current = false
+}
 
 // memory returns the present size of the state and its limits. The compiler inlines it, so the result stays on the stack.
 func (s *Store) memory() *shortage.Memory {
@@ -155,9 +158,9 @@ func (s *Store) DropKeys() {
 	s.feed.End()
 	slot := s.space.Slot
 	s.space = keyspace.NewSpace()
-	s.space.Slot, s.space.Budget = slot, &s.budget
+	s.space.Slot, s.space.Budget = slot, &s.exec.Budget
 	s.replicaOf.Staged = nil
-	s.call = command.Call{}
+	s.exec.Call = command.Call{}
 	s.indexes.Free()
 	s.values.Close()
 	s.caches.prefetch = prefetch{}

@@ -6,6 +6,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -39,7 +40,10 @@ type CacheObserver interface {
 
 // Observe sets the observer of all further changes; nil removes it. A restored
 // store has no observer.
-func (s *Store) Observe(o Observer) { s.observers.cache = o }
+func (s *Store) Observe(o Observer) {
+	s.observers.cache = o
+	s.plan.current = false
+}
 
 // Observed returns the observer of the store, or nil.
 func (s *Store) Observed() Observer { return s.observers.cache }
@@ -113,20 +117,29 @@ func (p *Prepared) EarlyReads() (keys [][]byte) {
 	return keys
 }
 
-// reportReads reports the keys that a command of a transaction reads before a write. Like those of a script, they wait
-// for the commit, which knows whether that write has changed them.
-func reportReads(c *command.Call, part *request.Part) {
-	if command.Cacheable(part.Spec) && !part.Spec.RunsScript() {
-		for _, key := range part.Spec.Keys(part.Args) {
-			c.Env.Read(key)
-		}
-	}
-}
-
 func (o *observers) finalReads(t *request.Transaction) {
 	if t != nil && o.cache != nil {
 		for _, key := range t.FinalReads() {
 			o.cache.Read(key)
 		}
+	}
+}
+
+// invalidateCaches tells the observer of a commit, and of the reads of its command in their order.
+func (s *Store) invalidateCaches(a *admission) {
+	o, journal := &s.observers, &s.space.Journal
+	o.reads.reportOutdated(o.cache, journal)
+	for i := 0; i < journal.Len() && o.cache != nil; i++ { // the observer may leave during a pause
+		c := journal.At(i)
+		if c.Vacated != nil {
+			o.vacated(c.DB, s.space.Slot)
+		} else if c.Undo == nil {
+			o.cache.Changed(c.Before.Key(), s.reaping)
+		}
+		s.exec.Budget.Pass(work.Key + len(c.Before.Key()))
+	}
+	o.reads.reportRest(o.cache)
+	if a != nil {
+		o.finalReads(a.Transaction)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -12,23 +13,8 @@ import (
 // into a script. A revoked right would then still work. So a logged command names its user, and the store checks again
 // at the slot of the command.
 
-// BirthOf returns the number of the edit that created a user. It is 0 for the default user,
-// which nobody can delete, and for nil.
-func BirthOf(u *acl.User) uint64 {
-	if u == nil || u.Name == acl.Default {
-		return 0
-	}
-	return u.Born + 1
-}
-
-// userAmong returns the user of a command, or nil if it was deleted.
-func userAmong(users *acl.Users, cmd *Command) *acl.User {
-	u := users.Get(cmd.User)
-	if u != nil && cmd.UserBorn != 0 && cmd.UserBorn != BirthOf(u) {
-		return nil
-	}
-	return u
-}
+// BirthOf returns the number of the edit that created a user, for [Command.UserBorn].
+func BirthOf(u *acl.User) uint64 { return request.BirthOf(u) }
 
 // NewMatcher returns a matcher that works for about the given number of ns.
 func NewMatcher(cost int) acl.Matcher { return &work.Budget{Left: cost} }

@@ -1,6 +1,9 @@
 package kv
 
 import (
+	"diskv/internal/redis/verdict"
+	"diskv/internal/release"
+	"diskv/internal/state/audience"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/work"
 )
@@ -72,6 +75,21 @@ func (c *replyCount) admit(cmd *Command, spec *Spec) bool {
 		*c = replyCount{}
 	}
 	return true
+}
+
+// add counts the reply and the work of a command, and ends its pipeline if no later write may overtake that reply.
+func (c *replyCount) add(cmd *Command, spec *Spec, reply []byte, used int, level release.Level) {
+	c.left -= int64(len(reply))
+	c.work += used
+	if audience.IsRefusal(reply) { // its member repeats it
+		c.full = true
+	}
+	if verdict.EndsCount.HasReply(reply) && level >= release.BoundedLoggedReads {
+		c.full = true
+	}
+	if len(reply) > 0 && StillWaits(reply) {
+		c.missed(cmd, spec)
+	}
 }
 
 // missed records a command that has found no element, or has missed its shard. If it is a counted blocking pop, its member

@@ -21,12 +21,8 @@ type prefetch struct {
 	results  results
 }
 
-const (
-	// cachedKeys is the number of keys up to which the processor's cache holds the way to each.
-	cachedKeys = 2048
-	// cachedBytes is the size up to which it also holds their values.
-	cachedBytes = 1 << 20
-)
+// cachedBytes is the size up to which the CPU's cache holds all keys and their values.
+const cachedBytes = 1 << 20
 
 // Prefetch prefetches the memory that the next commands or queries need. It changes
 // nothing.
@@ -36,7 +32,7 @@ const (
 // processor loads their memory in parallel. A few dozen commands work best.
 // They may be malformed.
 func (s *Store) Prefetch(commands [][]byte) {
-	few := s.space.Keys <= cachedKeys
+	few := s.space.Keys <= keyspace.CachedKeys
 	if few && s.space.Bytes <= cachedBytes {
 		return
 	}
@@ -80,7 +76,7 @@ func (p *prefetch) addElement(it keyspace.Item, rest []byte) {
 
 // keys prefetches every step-th key for a running command.
 func (p *prefetch) keys(db *keyspace.Database, keys [][]byte, step int) {
-	if db.Keys <= cachedKeys {
+	if db.Keys <= keyspace.CachedKeys {
 		return
 	}
 	p.results.forget()

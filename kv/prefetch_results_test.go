@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"diskv/kv/internal/keyspace"
 )
 
 func encodeLine(format string, a ...any) []byte {
@@ -17,7 +19,7 @@ func encodeLine(format string, a ...any) []byte {
 func crowdedStore() *Store {
 	s := New()
 	s.Begin(1, 0)
-	for n := 0; s.Keys() <= 2*cachedKeys; n += 2 {
+	for n := 0; s.Keys() <= 2*keyspace.CachedKeys; n += 2 {
 		s.Apply(nil, encodeLine("SET %s %d", keyIn(n), n))
 	}
 	return s

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/kv/internal/keyspace"
 	"diskv/tests/support/size"
 )
 
@@ -31,7 +32,7 @@ func TestPrefetchChangesNothing(t *testing.T) {
 		encode(session, "SET", "in a session", "1"), encode(SessionID{}, "MSET", "{a}1", "1", "{a}2", "2"),
 		encode(SessionID{}, "DEL", "not there"), encode(SessionID{}, "SET", "once", "x", "PX", "1"),
 	}
-	for i := range cachedKeys { // with shards of all sizes
+	for i := range keyspace.CachedKeys { // with shards of all sizes
 		commands = append(commands, encode(SessionID{}, "SET", fmt.Sprintf("key:%d", i), "value"), encode(SessionID{}, "SET", fmt.Sprintf("{%d}%d", bits.Len(uint(i)), i), "value"))
 	}
 	for i := range 300 { // with large collections

@@ -43,12 +43,12 @@ func changePrograms(c *command.Call, edit func(*program.Edit) error) bool {
 func limitScript(c *command.Call, name string) program.Limited {
 	s := storeOf(c)
 	if c.Logged {
-		return s.penalties.Limit(c, name, &s.stats.overruns.script)
+		return s.penalties.Limit(c, name, &s.exec.Overruns.Script)
 	}
-	if s.trial.running {
+	if c.Mode.IsDry() {
 		return s.penalties.LimitTrial(c, name, &s.scripting.trialPenalties)
 	}
-	return s.scripting.readPenalties.Limit(c, name, &s.stats.overruns.script)
+	return s.scripting.readPenalties.Limit(c, name, &s.exec.Overruns.Script)
 }
 
 func librarySources(p *program.Set) (sources []string) {

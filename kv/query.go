@@ -8,54 +8,59 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 )
 
-// attempt is the first run of a read that could also run on a view. Most reads end within it.
-type attempt struct {
-	units     int // see Store.SetReadAllowance
-	running   bool
-	outlasted bool // the read has overdrawn its budget
-	accesses  int  // to keys, counted already
-	riding    bool // see Store.Ride
-	loads     bool // that rider waits for a value on disk, like a logged command
-	memory    int  // the bound of that rider, in bytes
-	skipped   bool // the read goes to a view at once
-}
-
 const (
 	// readAllowance is the work after which a read starts again on a view.
 	readAllowance = 2 << 20
 	// attemptMemory is the same for its working memory, in bytes.
 	attemptMemory = 8 << 20
-	// riderMemory takes its place for a rider. Its reply may wait for its client among those of executed writes, and a view is
-	// far smaller.
-	riderMemory = 256 << 10
 	// unlimitedWork is more work than any read can do.
 	unlimitedWork = math.MaxInt / 2
 	// fewKeys is the most keys whose expiry the store looks up for a long read.
 	fewKeys = 256
 )
 
-// limit makes b the budget of the attempt.
-func (a *attempt) limit(b *work.Budget) {
-	b.Reset(cmp.Or(a.units, readAllowance))
-	if a.skipped {
-		b.Reset(0)
-	}
-	if a.riding {
-		b.LimitMemory(a.memory)
-	} else {
-		b.LimitMemory(attemptMemory)
-	}
+// queryTerms is what a member has said about its following queries.
+type queryTerms struct {
+	allowance   int   // see [Store.SetReadAllowance]
+	timeIsBound bool  // see [Store.OverestimateTime]
+	atReplica   bool  // see [Store.TryAsReplica]
+	mayRefuse   bool  // see [Store.AllowRefusals]
+	nextLimit   int64 // the same
 }
 
 // SetReadAllowance sets the work after which [Store.QueryOrBegin] begins a long read; 0 means the
 // default. No reply depends on it.
-func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
+func (s *Store) SetReadAllowance(units int) { s.queries.allowance = units }
+
+// TryAsReplica sets whether trials keep new scripts to this member, as EVAL_RO does. That is for a member whose clients
+// would get a redirect in place of a slot.
+func (s *Store) TryAsReplica(atReplica bool) { s.queries.atReplica = atReplica }
+
+// reading is the way of a read, and its way to values on disk.
+type reading struct {
+	exec.Way
+	step spill.Step // while it has its allowance
+}
+
+// wayAt returns the way of a command outside the log, at a time in ns.
+func (s *Store) wayAt(mode command.Mode, now int64) exec.Way {
+	return exec.Way{
+		Mode: mode, Now: max(s.logTime, now) / nanosPerMilli, NowIsBound: s.queries.timeIsBound,
+		AtReplica: s.queries.atReplica, LogsMisses: s.stats.deletions.Held(),
+	}
+}
+
+// allowanceWith returns the budget of a read that may go on on a view.
+func (s *Store) allowanceWith(memory int) exec.Allowance {
+	return exec.Allowance{Work: cmp.Or(s.queries.allowance, readAllowance), Memory: memory}
+}
 
 // Query executes a read and appends its reply to dst, in RESP3. The query is
 // encoded like a command without a session. now, in ns, is the reader's
@@ -69,7 +74,7 @@ func (s *Store) SetReadAllowance(units int) { s.attempt.units = units }
 // The query may also be an EVAL, EVALSHA or FCALL, or a write that often changes nothing, such as LPOP. If it needs the log,
 // it has no effect, and its reply is empty.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
-	reply, _, ok = s.query(dst, now, query, false)
+	reply, _, ok = s.query(reading{Way: s.wayAt(command.Query, now)}, dst, now, query)
 	return reply, ok
 }
 
@@ -77,122 +82,161 @@ func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok boo
 // returns as a [LongRead], which aliases the query, and dst is unchanged. Scripts, and the few
 // commands that need more than a view, keep their budget.
 func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
-	s.attempt.accesses = 0
+	way := s.wayAt(command.FirstTry, now)
+	way.Allowance = s.allowanceWith(attemptMemory)
+	return s.tryRead(reading{way, spill.Attempt}, dst, now, query)
+}
+
+// tryRead answers a read with an allowance, on the short path if it can.
+func (s *Store) tryRead(r reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+	s.accesses = 0
 	if t := s.caches.reads.match(query); t != nil {
-		if reply, done := t.answer(s, dst, now, query); done {
+		if reply, done := t.answer(s, &r.Way, dst, query); done {
 			s.stats.requests++
 			return reply, nil, true
 		}
 	}
-	return s.query(dst, now, query, true)
+	return s.query(r, dst, now, query)
 }
 
-func (s *Store) query(dst []byte, now int64, query []byte, mayBegin bool) (reply []byte, long *LongRead, ok bool) {
+// query decodes, admits and checks a query, and then runs it as a read or as a trial.
+func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
 	outer := s.values.Begin(spill.Query)
 	defer s.values.Resume(outer)
 	defer s.endCommand()
-	if err := s.decoded.Decode(query, s.level); err != nil {
+	cmd := &s.decoded
+	if err := cmd.Decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
+	s.replan()
 	s.scripting.queryTime = max(s.logTime, now)
-	a, refusal := s.admit(&s.decoded)
-	if !a.Write && (a.Crossed || s.decoded.DB != 0) {
-		s.stats.clusterCheck.RecordAdmitted(&s.decoded, &a.Admission, now/nanosPerMilli+s.wallOffset)
+	a, refusal := s.admit(cmd)
+	if !a.Write && (a.Crossed || cmd.DB != 0) {
+		s.stats.clusterCheck.RecordAdmitted(cmd, &a.Admission, now/nanosPerMilli+s.wallOffset)
 	}
 	if a.Keyed {
 		s.stats.requests++
 	}
-	if refusal == "" && (!command.Runs(a.Spec) && a.Transaction == nil || a.Write && !s.mayBeTried(&s.decoded, a)) {
-		refusal = command.ErrNotARead
+	if refusal == "" {
+		refusal = s.checkQuery(cmd, a)
 	}
 	switch {
 	case refusal != "":
 		return resp.AppendError(dst, refusal), nil, true
-	case a.Keyed && !s.shards.Serves(a.Shard):
-		return resp.AppendError(dst, s.shards.WrongShard(a.Shard)), nil, true
-	case s.replicaOf.Withholds(&a.Admission):
-		return resp.AppendError(dst, errLoading), nil, true
-	case s.shards.Detached():
-		return resp.AppendError(dst, sharding.ErrDetached), nil, true
 	case a.Write:
 		reply, retry := s.try(dst, now, a)
 		return reply, nil, !retry
 	}
-	t := &s.attempt
-	tries := mayBegin && a.runsOnView()
-	t.running = tries
-	t.outlasted = false
-	if t.riding && t.loads {
-		s.values.Resume(spill.Logged)
-	} else if t.riding {
-		s.values.Resume(spill.Outside)
-	} else if tries {
-		s.values.Resume(spill.Attempt)
+
+	if r.Allowance.Limits() && s.accesses > 0 {
+		cmd.NoTouch = true // the short path has counted the access
 	}
-	if mayBegin && t.accesses > 0 {
-		s.decoded.NoTouch = true // the short path has counted the access
-	}
-	s.counting.deferring = tries && a.Transaction != nil
-	c := s.newCall(dst, s.now(), max(s.logTime, now)/nanosPerMilli)
-	c.NowIsBound = s.leased.timeIsBound
 	if command.HasOneKey(a.Spec) && a.Transaction == nil && len(s.caches.prefetch.results.list) > 0 {
-		c.Found, c.Searched = s.caches.prefetch.results.get(s.space.DBs[s.decoded.DB].Shards[a.Shard], a.Key)
+		a.Found, a.Searched = s.caches.prefetch.results.get(s.space.DBs[cmd.DB].Shards[a.Shard], a.Key)
 	}
-	s.start(c, &s.decoded, a)
-	t.running = false
-	if s.values.Postponed() {
-		s.counting.settle(false)
+	if r.Allowance.Limits() && runsOnView(a) {
+		return s.readOrBegin(r, dst, query, a)
+	}
+	r.Allowance = exec.Allowance{}
+	out := s.runQuery(r.Way, dst, a)
+	if out.MustRetry || s.values.Postponed() {
 		return dst, nil, false
 	}
-	if tries {
-		c.MustRetry = c.MustRetry || t.outlasted && c.NowIsBound // on a view it is too late to find that the reply shows the time
-		if s.counting.deferring {
-			s.counting.settle(!t.outlasted && !c.MustRetry)
-		}
-		if t.outlasted && !c.MustRetry {
-			long = s.leaveAttempt(dst, c, a)
-		}
+	return out.Reply, nil, true
+}
+
+// checkQuery returns the error for an admitted query that must not run now, or "".
+func (s *Store) checkQuery(cmd *Command, a *admission) (refusal string) {
+	switch {
+	case !command.Runs(a.Spec) && a.Transaction == nil, a.Write && !s.mayBeTried(cmd, a):
+		return command.ErrNotARead
+	case a.Keyed && !s.shards.Serves(a.Shard):
+		return s.shards.WrongShard(a.Shard)
+	case s.replicaOf.Withholds(&a.Admission):
+		return errLoading
+	case s.shards.Detached():
+		return sharding.ErrDetached
 	}
-	if c.MustRetry || long != nil {
-		return dst, long, !c.MustRetry
+	return ""
+}
+
+// runQuery executes the decoded command outside the log, and ends it. A dry run that has changed anything is overdrawn.
+func (s *Store) runQuery(way exec.Way, dst []byte, a *admission) exec.Outcome {
+	out := s.exec.Execute(way, dst, &s.decoded, &a.Request)
+	if out.MustRetry {
+		s.forgetReports()
 	}
-	if tries && !t.outlasted && isPlainRead(c, &s.decoded, a) {
-		s.caches.reads.add(query, c)
+	switch {
+	case way.Mode == command.Rider:
+		s.endRide(out.Result, a)
+	case out.Result == exec.Done:
+		s.commit(a)
+		s.countLookups(&s.exec.Call)
+	case out.Result == exec.Overdrawn:
+		s.discard()
 	}
-	return c.Out, nil, true
+	s.work += int64(s.exec.End())
+	return out
+}
+
+// readOrBegin runs the decoded read within its allowance, and moves it to a view if it takes longer.
+func (s *Store) readOrBegin(r reading, dst, query []byte, a *admission) (reply []byte, long *LongRead, ok bool) {
+	s.values.Resume(r.step)
+	if a.Transaction != nil {
+		s.exec.Counting.Defer()
+	}
+	out := s.runQuery(r.Way, dst, a)
+	outlasted := out.Result == exec.Overdrawn
+	// On a view it is too late to find that the reply shows the time.
+	mustRetry := out.MustRetry || s.values.Postponed() || outlasted && s.exec.Call.NowIsBound
+	s.exec.Counting.Settle(!outlasted && !mustRetry)
+	switch {
+	case mustRetry:
+		return dst, nil, false
+	case outlasted:
+		return s.moveToView(r.Way, dst, a)
+	case isPlainRead(&s.exec.Call, &s.decoded, a):
+		s.caches.reads.add(query, &s.exec.Call)
+	}
+	return out.Reply, nil, true
 }
 
 // runsOnView reports whether a view is enough for a read.
-func (a *admission) runsOnView() bool {
+func runsOnView(a *admission) bool {
 	if a.Transaction == nil {
 		return viewCommands[a.Spec]
 	}
 	return !slices.ContainsFunc(a.Transaction.Commands, func(c request.Part) bool { return !viewCommands[c.Spec] })
 }
 
-// leaveAttempt moves the decoded read to a view, unless it must wait or is refused. c is the call
-// of its attempt.
-func (s *Store) leaveAttempt(dst []byte, c *command.Call, a *admission) *LongRead {
+// moveToView moves the decoded read to a view, unless it must wait or is refused.
+func (s *Store) moveToView(way exec.Way, dst []byte, a *admission) (reply []byte, long *LongRead, ok bool) {
+	c := &s.exec.Call
 	refused := s.examine(c, a)
 	switch {
 	case refused:
-		s.start(s.newCall(dst, c.Log, c.Now), &s.decoded, a) // it runs no command, and c gets its reply
-		return nil
+		way.Allowance = exec.Allowance{}
+		out := s.runQuery(way, dst, a) // it runs no command
+		if out.MustRetry {
+			return dst, nil, false
+		}
+		return out.Reply, nil, true
 	case c.MustRetry:
-		return nil
+		return dst, nil, false
 	}
 	s.observers.finalReads(a.Transaction)
-	return s.beginRead(*c, *a)
+	s.plan.current = false // the view is a rare state
+	return dst, s.beginRead(*c, *a), true
 }
 
 // examine does the checks of the decoded read that need the store. It opens the answer if the read
 // must wait for a time entry or for waiters. On a view it is too late for that, because a part of
 // the reply may have left.
 func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
-	s.budget = work.Of(unlimitedWork)
+	s.exec.Budget = work.Of(unlimitedWork)
 	defer func() {
-		s.work += int64(s.budget.Spent())
-		s.budget = work.Budget{}
+		s.work += int64(s.exec.Budget.Spent())
+		s.exec.Budget = work.Budget{}
 	}()
 	if s.decoded.Purpose.CheckIn(c.DB, c.User, a.Key, c.Budget).Reason != acl.Allowed {
 		return true
@@ -205,7 +249,7 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 		return true
 	}
 	c.MustRetry = c.MustRetry || s.expiring(c)
-	if !s.observers.waiters.empty() {
+	if s.hasWaitersBefore(c) {
 		for _, db := range append(s.Databases(), DatabaseSize{Number: int(s.decoded.DB)}) { // it may select any of them
 			for _, inner := range a.Transaction.Commands {
 				if !c.MustRetry {
@@ -219,11 +263,13 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 
 // examineKeys is examine for the keys of a single command.
 func (s *Store) examineKeys(c *command.Call, a *admission) {
-	if !s.expiring(c) && s.observers.waiters.empty() {
+	if !s.expiring(c) && !s.hasWaitersBefore(c) {
 		return
 	}
 	keys := a.Spec.Keys(c.Args)
-	c.MustRetry = s.withholdsAny(c.DB.Number, keys)
+	if s.hasWaitersBefore(c) {
+		c.MustRetry = s.withholdsAny(c.DB.Number, keys)
+	}
 	switch {
 	case !s.expiring(c):
 	case len(keys) == 0 || len(keys) > fewKeys || command.ReadsUnnamed(a.Spec):
@@ -238,6 +284,11 @@ func (s *Store) examineKeys(c *command.Call, a *admission) {
 
 // expiring reports whether some key may expire between log time and the time of a query.
 func (s *Store) expiring(c *command.Call) bool { return c.Now > c.Log && s.space.Due <= c.Now }
+
+// hasWaitersBefore reports whether blocked clients may have to get their elements before a read.
+func (s *Store) hasWaitersBefore(c *command.Call) bool {
+	return c.Mode != command.Rider && !s.observers.waiters.empty()
+}
 
 func (s *Store) withholdsAny(db uint8, keys [][]byte) bool {
 	return slices.ContainsFunc(keys, func(key []byte) bool { return s.observers.waiters.withholds(db, key) })

@@ -11,15 +11,9 @@ import (
 // the proxy acknowledges or renews the reply, or has the elements of a pop put back. Only that proxy knows the id of the session, so a receipt
 // needs no permission, and works after the password of its user has changed. It reveals no reply, and begins no session.
 
-// replyHold is the part of an admission for a proxy's operation that must be undone if its reply finds no space.
-type replyHold struct {
-	capacity session.Capacity
-	lacked   int // bytes of that reply; 0: it has found space
-}
-
 // capacityFor returns the replies that the session can hold for an operation.
 func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) session.Capacity {
-	if cmd.Owner != OwnedByProxy || !a.Write && !a.read.applies {
+	if cmd.Owner != OwnedByProxy || !a.Write && !a.Read.Applies {
 		return session.Capacity{}
 	}
 	share := s.heldShare(cmd)
@@ -31,16 +25,6 @@ func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) se
 
 // heldShare returns the memory for held replies, as a command sees it.
 func (s *Store) heldShare(cmd *Command) int64 { return session.HeldShare(s.limit(), cmd.ValueLimit()) }
-
-// changesKeys reports whether the present command has changed a key. A script that it has cached does not count.
-func (s *Store) changesKeys() bool {
-	for change := range s.space.Journal.All() {
-		if change.Undo == nil {
-			return true
-		}
-	}
-	return false
-}
 
 // reclaimHeld lets the replies of dead proxies give way to one that has found no space.
 func (s *Store) reclaimHeld(size int) {

@@ -22,7 +22,7 @@ func (s *Store) evictAtLimit() {
 	s.work += cost
 	s.reaping = true
 	s.traceRemovals(ByEviction, 0)
-	s.commit()
+	s.commitRemovals()
 	s.reaping = false
 }
 

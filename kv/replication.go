@@ -87,7 +87,7 @@ func (s *Store) commitFeed() {
 func (s *Store) stepFacts() replication.StepFacts {
 	return replication.StepFacts{
 		Level: s.level, Date: command.AddSaturated(s.now(), s.wallOffset), MemoryLimit: s.memoryLimit,
-		Space: &s.space, Commands: commands, Pause: s.pausing.pause,
+		Space: &s.space, Commands: commands, Pause: s.exec.Pausing.Pause,
 	}
 }
 
@@ -100,11 +100,9 @@ func (s *Store) applyStep(encoded []byte) (refusal string) {
 func (s *Store) executeFromSource(cmd *Command, a *request.Admission) replication.Outcome {
 	defer s.endCommand()
 	s.admitted = admission{Admission: *a}
-	s.decoded.Audience = 0
-	c := s.newCall(s.discarded[:0], s.now(), s.now())
-	c.Logged = true
-	s.start(c, cmd, &s.admitted)
-	return replication.Outcome{DB: c.DB.Number, Failure: errorText(c.Out), Last: c.Args}
+	s.replan()
+	reply := s.runLogged(s.discarded[:0], cmd, &s.admitted)
+	return replication.Outcome{DB: s.exec.Call.DB.Number, Failure: command.ErrorText(reply), Last: s.exec.Call.Args}
 }
 
 // sourceTarget is the [replication.Target] of a store.
@@ -122,12 +120,12 @@ func (t *sourceTarget) Execute(cmd *Command, a *request.Admission) replication.O
 }
 
 func (t *sourceTarget) Pause() (going bool) {
-	p := &t.store.pausing
-	if p.pause != nil && t.store.work-t.paused > int64(p.interval) {
+	p := &t.store.exec.Pausing
+	if p.Pause != nil && t.store.work-t.paused > int64(p.Interval) {
 		t.paused = t.store.work
-		p.ruined = !p.pause()
+		p.Ruined = !p.Pause()
 	}
-	return !p.ruined
+	return !p.Ruined
 }
 
 // stagedCopy is the [replication.Copy] of a store. It has the settings of its group.
@@ -182,10 +180,10 @@ func (h linkHost) Stage(staged replication.Copy, fill func(replication.Target)) 
 
 // takeProgress continues the slot that another store has worked on.
 func (s *Store) takeProgress(from *Store) {
-	s.space.Effects, s.drawnInBatch = from.space.Effects, from.drawnInBatch
+	s.space.Effects, s.exec.DrawnInBatch = from.space.Effects, from.exec.DrawnInBatch
 	s.work = from.work
 	s.stall = from.stall
-	s.pausing = from.pausing
+	s.exec.Pausing = from.exec.Pausing
 }
 
 // SwapIn runs like a command, which gives it a budget, an undo and all reports of changes.

@@ -232,7 +232,7 @@ func (r *rerun) remove(s *Store, doomed func(keyspace.Item) bool) {
 			d.Read(func(it keyspace.Item) bool {
 				if doomed(it) && !r.wanted[string(it.Key())] {
 					s.space.Remove(&s.space.DBs[viewed.Number], id, it.Key())
-					s.commit()
+					s.commitRemovals()
 				}
 				return s.values.Failure() == nil
 			})

@@ -4,8 +4,10 @@ import (
 	"slices"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/spill"
 	"diskv/kv/internal/types"
 	"diskv/shard"
 )
@@ -19,6 +21,10 @@ import (
 
 // maxRiderArgs keeps the checks of a rider far below the first pause of a [request.Pacer].
 const maxRiderArgs = request.PacedSteps / 8
+
+// riderMemory is the working memory after which a rider starts again on a view. Its reply may wait for its client among those of
+// executed writes, and a view is far smaller.
+const riderMemory = 256 << 10
 
 // ridingCommands has the reads of values that need no more than a view. A search may have to wait for its index.
 var ridingCommands = func() map[*Spec]bool {
@@ -63,38 +69,32 @@ func visitRead(s *Spec, t *request.Transaction, args [][]byte, visit func(key []
 // If the read takes long, needs a value from the disk, or onView is set, it returns as a [LongRead], and dst is unchanged.
 // If that read names all its keys, its view has only their shards.
 func (s *Store) Ride(dst, query []byte, onView bool) (reply []byte, long *LongRead) {
+	allowance := s.allowanceWith(riderMemory)
 	if onView {
-		return s.ride(dst, query, 0)
+		allowance.Work = 0
 	}
-	return s.ride(dst, query, riderMemory)
+	return s.ride(dst, query, allowance, spill.Outside)
 }
 
-// ride is [Store.Ride] with the bytes of memory beyond which the read takes a view. Without any, it does so at once.
-func (s *Store) ride(dst, query []byte, memory int) (reply []byte, long *LongRead) {
-	waiters, timeIsBound := s.observers.waiters, s.leased.timeIsBound
-	s.observers.waiters = nil
-	s.leased.timeIsBound = false
-	s.attempt.riding = true
-	s.attempt.skipped = memory == 0
-	s.attempt.memory = memory
-	reply, long, ok := s.QueryOrBegin(dst, s.logTime, query)
-	s.observers.waiters = waiters
-	s.leased.timeIsBound = timeIsBound
-	s.attempt.riding = false
-	s.attempt.skipped = false
+// ride is [Store.Ride] with the allowance beyond which the read takes a view, and its way to values on disk.
+func (s *Store) ride(dst, query []byte, allowance exec.Allowance, step spill.Step) (reply []byte, long *LongRead) {
+	way := exec.Way{Mode: command.Rider, Now: s.now(), Allowance: allowance}
+	reply, long, ok := s.tryRead(reading{way, step}, dst, s.logTime, query)
 	if !ok {
 		panic("kv: a rider has to wait")
 	}
 	return reply, long
 }
 
-// endRide takes the place of a rider's commit, which would settle the unpaid work and the pace of the indexes.
-func (s *Store) endRide(c *command.Call, a *admission) {
-	if s.publisher.pending != nil { // the events of missing keys
-		s.report()
+// endRide takes the place of a rider's commit or rollback, which would settle the unpaid work and the pace of the indexes.
+func (s *Store) endRide(result exec.Result, a *admission) {
+	if result != exec.Done {
+		s.forgetReports()
+		return
 	}
+	s.exec.Publisher.Deliver(&s.exec.Budget) // the events of missing keys
 	s.observers.finalReads(a.Transaction)
-	s.countLookups(c)
+	s.countLookups(&s.exec.Call)
 }
 
 // shardsOf returns the shards that a read needs, perhaps with repetitions, or nil if it may need any.

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/script"
 	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -84,7 +85,7 @@ func (h *scriptHost) beginChance() (seed int32) {
 		h.chance.first, found = storeOf(c).scripting.reruns.takeUnused(c.Args)
 	}
 	if !found {
-		h.chance.first = c.Env.(*storeEnv).nextSource(c.Now, c.Logged)
+		h.chance.first = exec.Of(c).NextSource(c)
 	}
 	h.chance.source = h.chance.first
 	return int32(h.chance.source.Uint64() >> 33)
@@ -103,7 +104,7 @@ func (h *scriptHost) Draws() {
 	h.chance.drew = true
 	switch {
 	case !h.screens || h.neededLog:
-	case storeOf(h.outer).trial.purpose == forRefusal: // it gives no reply but a refusal, so the chances of the others stay in proportion
+	case h.outer.Mode == command.Rehearsal: // it gives no reply but a refusal, so the chances of the others stay in proportion
 	case h.flags&script.NoWrites == 0 || storeOf(h.outer).scripting.reruns.mayLogByChance(h.outer.Args[1]):
 		h.needLog()
 	default:
@@ -115,7 +116,7 @@ func (h *scriptHost) Draws() {
 func (h *scriptHost) drawFor(c *command.Call) rand.PCG {
 	h.Draws()
 	if c.Logged {
-		return c.Env.(*storeEnv).nextSource(c.Now, true)
+		return exec.Of(c).NextSource(c)
 	}
 	high := h.chance.source.Uint64()
 	return *rand.NewPCG(high, h.chance.source.Uint64())

@@ -12,6 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/shortage"
@@ -90,7 +91,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 		Space: c.Space, Budget: c.Budget, Memory: c.Env,
 	})
 	h.inner.InScript = true
-	h.screens = storeOf(c).trial.running || scripts.observe != nil && c.Spec.IsWrite()
+	h.screens = c.Mode.IsDry() || scripts.observe != nil && c.Spec.IsWrite()
 	defer h.endScreening(c.Budget.Used())
 	if flags&script.NoCluster != 0 && !c.Env.Sharded() {
 		storeOf(c).recordForCluster(c, audit.NoClusterFlag, func() [][]byte { return c.Args[1:2] })
@@ -106,7 +107,7 @@ func runProgram(c *command.Call, flags script.Flags, run func(*script.Engine, sc
 	default:
 		scripts.runTime = 0
 		storeOf(c).caches.scans.BeginScript()
-		storeOf(c).counting.begin()
+		exec.Of(c).Counting.Begin()
 		engine := scripts.engine.At(c.Level)
 		engine.ReportVersion(c.Settings.RedisVersion)
 		c.Budget.OnTight(scripts.engine.Collector())
@@ -122,7 +123,7 @@ func (h *scriptHost) Grow(dst []byte, n int) []byte { return h.outer.Budget.Grow
 
 // refuse refuses a script that may write. Most trials leave that to the log, which has the present limits and stamps.
 func (h *scriptHost) refuse(refusal string) {
-	stands := storeOf(h.outer).trial.refusals.take(refusal)
+	stands := exec.Of(h.outer).TakeRefusal(refusal)
 	if !stands {
 		stands = h.needLog()
 	}
@@ -150,10 +151,10 @@ func (h *scriptHost) end(out []byte, err error) {
 	switch {
 	case refusal != "":
 		c.Budget.Abandon(refusal)
-	case c.FromSource && failedAtSourceToo(c, errorText(out[len(c.Out):])):
+	case c.FromSource && failedAtSourceToo(c, command.ErrorText(out[len(c.Out):])):
 		c.OK()
 	default:
-		if !failedAt(out, len(c.Out)) {
+		if !command.FailedAt(out, len(c.Out)) {
 			h.countCaught()
 		}
 		if size > len(c.Out) { // the script has not paid for a copy of the earlier replies in its transaction
@@ -191,8 +192,8 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 		return dst
 	}
 	s := storeOf(h.outer)
-	if s.trial.holding {
-		s.holdCommand(args, h.outer.Now)
+	if s.exec.Held.Holding() {
+		s.exec.HoldCommand(args)
 	}
 	a, refusal := h.admit(args)
 	if !h.screen(&a, args, refusal) {
@@ -215,17 +216,17 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 	h.inner.Out = dst
 	h.inner.Shard = a.Shard
 	h.inner.Crossed = a.Crossed
-	counting := &s.counting
+	counting := &s.exec.Counting
 	before := h.outer.Budget.Used()
 	h.inner.Cold = false
-	h.inner.Trial = s.trial.endsBeforeChange(a.Spec)
+	h.inner.StopsAtChange = exec.StopsAtChange(h.outer.Mode, a.Spec)
 	changes := s.space.Journal.Changes
-	counting.run(&h.inner, a.Spec, counting.now())
+	counting.Run(&h.inner, a.Spec, counting.Now())
 	changed := a.Write && s.space.Journal.Changes > changes
 	if changed {
 		h.account.RecordChange()
 	}
-	if h.account.Changed() && s.trial.running && s.trial.purpose != forRefusal {
+	if h.account.Changed() && h.outer.Mode.IsDry() && h.outer.Mode != command.Rehearsal {
 		h.needLog()
 	}
 	if h.inner.Cold && h.outer.Has(release.CheapLoops) {
@@ -247,7 +248,7 @@ func (h *scriptHost) Execute(dst []byte, args [][]byte, resp3 bool) []byte {
 func (h *scriptHost) traceCommand(args [][]byte) {
 	s, db, logged := storeOf(h.outer), h.inner.DB.Number, h.outer.Logged
 	trace, words := s.scripting.trace, slices.Clone(args)
-	s.trial.effect(effectBytes*len(words), func() {
+	s.exec.Held.Do(exec.EffectBytes*len(words), func() {
 		s.scripting.logged = logged
 		trace(db, words)
 	})
@@ -366,11 +367,11 @@ func (h *scriptHost) Work() int { return h.outer.Budget.Used() }
 // Log implements [script.Host].
 func (h *scriptHost) Log(level int, text string) {
 	s, m := storeOf(h.outer), ScriptMessage{level, text, !h.outer.Logged}
-	if len(s.scripting.messages) >= maxMessages || s.trial.holding && h.messages >= maxMessages {
+	if len(s.scripting.messages) >= maxMessages || s.exec.Held.Holding() && h.messages >= maxMessages {
 		return
 	}
 	h.messages++
-	s.trial.effect(len(text), func() { s.scripting.keep(m) })
+	s.exec.Held.Do(len(text), func() { s.scripting.keep(m) })
 }
 
 func (s *scripting) keep(m ScriptMessage) {

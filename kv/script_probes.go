@@ -8,6 +8,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/setup"
 	"diskv/kv/internal/work"
 )
@@ -72,8 +73,8 @@ func infoInScript(c *command.Call) {
 // subscribersOf returns PUBSUB NUMSUB or SHARDNUMSUB [channel ...].
 func subscribersOf(kind audience.Kind) func(*command.Call) {
 	return func(c *command.Call) {
-		start, counter := len(c.Out), storeOf(c).publisher.counterOf(c, &storeOf(c).decoded)
-		nobody := c.Logged && counter == nil && storeOf(c).decoded.Audience == 0 // a group without subscribers stamps no counts
+		start, counter := len(c.Out), exec.Of(c).Counter(c)
+		nobody := c.Logged && counter == nil && !exec.Of(c).HasAudience() // a group without subscribers stamps no counts
 		c.Out = resp.AppendArray(c.Out, 2*(len(c.Args)-2))
 		for _, channel := range c.Args[2:] {
 			n, known := int64(0), nobody

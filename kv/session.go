@@ -66,7 +66,7 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 	op, kept, refused := s.admitOperation(cmd)
 	switch {
 	case refused != "":
-		s.pipeline.replies.full = s.pipeline.replies.full || a.read.applies // no write may overtake a failed read
+		s.pipeline.replies.full = s.pipeline.replies.full || a.Read.Applies // no write may overtake a failed read
 		return resp.AppendError(dst, refused)
 	case a.Spec != nil && a.Spec.Name == revokeName && refusal == "":
 		return s.revoke(dst, cmd, op, kept)
@@ -77,13 +77,13 @@ func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string
 
 	refusal = cmp.Or(refusal, s.sessions.RefuseEntry(&op, s.heldShare(cmd)))
 	start, capacity := len(dst), s.capacityFor(cmd, a, op)
-	if a.Values > 0 || a.read.applies { // only then can its member stop the later writes of its pipeline
-		a.hold.capacity = capacity
+	if a.Values > 0 || a.Read.Applies { // only then can its member stop the later writes of its pipeline
+		a.Hold.Capacity = capacity
 	}
 	dst, executed := s.execute(dst, cmd, a, refusal)
 	reply := dst[start:]
-	if a.hold.lacked != 0 {
-		s.reclaimHeld(a.hold.lacked)
+	if a.Hold.Lacked != 0 {
+		s.reclaimHeld(a.Hold.Lacked)
 	}
 	if cmd.Owner == OwnedByProxy && relay.Interrupts(reply) { // the proxy repeats it, so no later write may overtake it
 		s.pipeline.replies.full = s.pipeline.replies.full || cmd.OpensCount || cmd.Counted
@@ -143,7 +143,7 @@ func (s *Store) mustRemember(cmd *Command, spec *Spec, reply []byte) bool {
 	case cmd.Owner == OwnedByMembers && len(reply) <= session.SmallReply:
 		return true
 	}
-	u := userAmong(s.setup.Users, cmd)
+	u := cmd.UserAmong(s.setup.Users)
 	return u.Unrestricted() || changesFunctions(spec) || slices.ContainsFunc(writeCommands, func(w writeCommand) bool {
 		s.work += work.Rule
 		return s.has(w.level) && u.MayWriteWith(&w.Command, w.keyed)

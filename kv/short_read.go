@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/redis/acl"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
@@ -86,12 +87,12 @@ func (t *readTemplate) split(args [][]byte, query []byte) (ok bool) {
 }
 
 // answer runs a query on the short path. Without done, the query has at most counted as an access to its key.
-func (t *readTemplate) answer(s *Store, dst []byte, now int64, query []byte) (reply []byte, done bool) {
-	c := &s.call
+func (t *readTemplate) answer(s *Store, way *exec.Way, dst, query []byte) (reply []byte, done bool) {
+	c := &s.exec.Call
 	*c = t.call
 	c.Args, c.Out = s.caches.reads.args[:t.args], dst
 	if t.split(c.Args, query) {
-		done = runPlainRead(s, c, now)
+		done = runPlainRead(s, way, c)
 	}
 	reply = c.Out
 	clear(c.Args)
@@ -100,27 +101,28 @@ func (t *readTemplate) answer(s *Store, dst []byte, now int64, query []byte) (re
 }
 
 // runPlainRead runs the copy of a template, and reports whether its reply is final.
-func runPlainRead(s *Store, c *command.Call, now int64) (done bool) {
+func runPlainRead(s *Store, way *exec.Way, c *command.Call) (done bool) {
 	a := admission{Spec: c.Spec}
 	refusal := a.Take(c.Args[1])
 	if refusal != "" || !s.shards.Serves(a.Shard) {
 		return false
 	}
 	c.Shard = a.Shard
-	c.Now, c.NowIsBound = max(c.Log, now/nanosPerMilli), s.leased.timeIsBound
+	c.Mode = way.Mode
+	c.Now, c.NowIsBound = way.Now, way.NowIsBound
 	c.Found, c.Searched = s.caches.prefetch.results.get(c.DB.Shards[a.Shard], a.Key)
 	*c.Lookups = command.Lookups{}
-	s.attempt.limit(c.Budget)
+	way.Allowance.Begin(c.Budget)
 	if c.Deny(a.Spec, c.Args).Reason == acl.Allowed {
 		c.Run(a.Spec)
 		done = !c.MustRetry && !c.Budget.Overdrawn()
 	}
 	if done {
 		s.countLookups(c)
-		s.countWork(false)
+		s.work += int64(c.Budget.Used())
 	}
 	if done && c.DB.Number != 0 {
-		s.stats.clusterCheck.RecordAdmitted(&Command{DB: c.DB.Number, Args: c.Args}, &a.Admission, now/nanosPerMilli+s.wallOffset)
+		s.stats.clusterCheck.RecordAdmitted(&Command{DB: c.DB.Number, Args: c.Args}, &a.Admission, way.Now+s.wallOffset)
 	}
 	*c.Budget = work.Budget{}
 	return done

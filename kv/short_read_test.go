@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/shard"
 	"diskv/tests/support/size"
 )
@@ -44,7 +46,7 @@ func (w *witness) read(now int64, cmd *Command, query []byte) string {
 	if it, found := w.space.DBs[cmd.DB].Get(shard.Of(cmd.Args[1]), cmd.Args[1]); found {
 		access = it.Piece.Access()
 	}
-	return fmt.Sprintln(ok, long != nil, hex.EncodeToString(access), w.stats.lookups.total, w.events, w.Misfits(), w.space.Effects, string(reply))
+	return fmt.Sprintln(ok, long != nil, hex.EncodeToString(access), w.stats.lookups, w.events, w.Misfits(), w.space.Effects, string(reply))
 }
 
 func TestShortPathAgreesWithTheFullOne(t *testing.T) {
@@ -109,7 +111,9 @@ func TestShortPathAllocatesNothing(t *testing.T) {
 	s, reply, query := crowdedStore(), make([]byte, 0, 1024), encodeLine("GET %s", keyIn(2))
 	s.QueryOrBegin(nil, 0, encodeLine("GET other"))
 	done := false
-	require.Zero(t, testing.AllocsPerRun(10, func() { reply, done = s.caches.reads.match(query).answer(s, reply[:0], 0, query) }))
+	require.Zero(t, testing.AllocsPerRun(10, func() {
+		reply, done = s.caches.reads.match(query).answer(s, &exec.Way{Mode: command.FirstTry, Allowance: s.allowanceWith(attemptMemory)}, reply[:0], query)
+	}))
 	require.True(t, done)
 	require.Equal(t, "$1\r\n2\r\n", string(reply))
 }

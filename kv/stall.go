@@ -21,17 +21,13 @@ type stall struct {
 // command without a reply, until it applies an [origin.Mark] that has seen that slot.
 func (s *Store) Stalled() uint64 { return s.stall.slot }
 
-// countWork adds the work of the present command to that of the store, and of the slot.
-func (s *Store) countWork(logged bool) {
+// countLoggedWork adds the work of a logged command to that of the store, and of the slot.
+func (s *Store) countLoggedWork(used int) {
+	s.work += int64(used)
 	if !s.has(release.CommandTimeLimit) {
-		s.work += int64(s.budget.Spent())
 		return
 	}
-	s.work += int64(s.budget.Used())
-	if !logged {
-		return
-	}
-	s.stall.work += s.budget.Used()
+	s.stall.work += used
 	long := s.stall.work >= min(stallWork, s.timeLimit()) && !s.pipeline.refusing()
 	if long || s.indexes.DroppingSince(s.space.Slot) { // a drop tells the writes after it by their later slots
 		s.stall.slot = s.space.Slot

@@ -167,6 +167,7 @@ func (s *Store) RaiseLevel(l release.Level) {
 		s.setup.TurnOnReplicatePublish()
 	}
 	s.level = l
+	s.plan.current = false
 	s.caches.reads.forget()
 	s.reloadLibraries()
 	s.sharePrograms()

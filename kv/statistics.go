@@ -14,8 +14,7 @@ type stats struct {
 	unsaved                             int64  // see Unsaved
 	requests                            uint64 // commands on keys, of any outcome
 
-	lookups      lookups
-	overruns     overruns
+	lookups      command.Lookups // of all answered commands
 	deletions    audit.Deletions
 	clusterCheck audit.ClusterCheck
 }
@@ -25,7 +24,7 @@ func (n *stats) reset() {
 	n.expiredKeys = 0
 	n.expiredFields = 0
 	n.evicted = 0
-	n.lookups.total = command.Lookups{}
+	n.lookups = command.Lookups{}
 	n.clusterCheck = audit.ClusterCheck{}
 }
 
@@ -97,25 +96,24 @@ func (s *Store) ResetUnsaved() { s.stats.unsaved = 0 }
 // shard migration, which have bounds of their own instead of a budget.
 func (s *Store) Work() int64 { return s.work }
 
-// lookups has the counts of the present command, which may be repeated or undone, and of all
-// answered ones.
-type lookups struct{ present, total command.Lookups }
+// CountIn sets the tally of all further commands; nil removes it.
+func (s *Store) CountIn(t Tally) { s.exec.Counting.CountIn(t) }
 
 // Lookups returns how often reads have found a key, and how often not. A store counts its own
 // queries. It counts logged commands only while it has a [Tally], and a [Profiler] agrees, so a group counts each once.
 func (s *Store) Lookups() (hits, misses int64) {
-	return s.stats.lookups.total.Hits, s.stats.lookups.total.Misses
+	return s.stats.lookups.Hits, s.stats.lookups.Misses
 }
 
 // countLookups counts the reads of a command that has run to its end.
 func (s *Store) countLookups(c *command.Call) {
-	l := &s.stats.lookups
+	present := &s.exec.Lookups
 	switch {
-	case c.MustRetry || l.present == command.Lookups{}:
-	case !c.Logged || s.counting.countsLookups():
-		l.total.Add(l.present)
+	case c.MustRetry || *present == command.Lookups{}:
+	case !c.Logged || s.exec.Counting.CountsLookups():
+		s.stats.lookups.Add(*present)
 	default:
-		l.total.Opened += l.present.Opened
+		s.stats.lookups.Opened += present.Opened
 	}
 }
 

@@ -6,9 +6,9 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
 	"diskv/kv/internal/audit"
-	"diskv/kv/internal/command"
 	"diskv/kv/internal/cursor"
 	"diskv/kv/internal/eviction"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
@@ -18,7 +18,6 @@ import (
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/shortage"
 	"diskv/kv/internal/spill"
-	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -58,22 +57,17 @@ type Store struct {
 	memoryLimit   int64 // 0: none
 	workingMemory int64 // of each command; 0: no bound
 	indexLimits   indexLimits
-	drawnInBatch  uint64 // sources of random numbers for its commands so far
-	seeded        seededDraws
 	pipeline      pipelineOrder
 
 	// Fields of this process only, no part of the state.
 	values    *spill.Values
 	observers observers
 	tracer    audit.Tracer
-	publisher publisher
-	counting  counting
 	stats     stats
 	caches    caches
 	scripting scripting
-	pausing   pausing
-	attempt   attempt
-	trial     trial
+	plan      plan
+	queries   queryTerms
 	lowDisk   shortage.Disk
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
@@ -81,11 +75,11 @@ type Store struct {
 	appliedInBatch int // the commands of the present batch so far
 
 	// Scratch memory, so that a command allocates only the data that it stores.
-	work      int64       // of all commands so far
-	budget    work.Budget // of the present command
+	work      int64 // of all commands so far
+	exec      exec.Executor
+	accesses  int // to keys by the present read, which its view must not count again
 	decoded   Command
 	admitted  admission
-	call      command.Call
 	discarded [64]byte // takes the replies to a source
 }
 
@@ -100,7 +94,6 @@ type caches struct {
 	scans     cursor.Scans
 	eviction  eviction.Evictor
 	pins      pins
-	drawn     uint64 // sources of random numbers for queries so far
 }
 
 // New returns an empty store of a plain group, which serves every shard. It has the first
@@ -123,8 +116,12 @@ func newStore(group shard.GroupID) *Store {
 		sessions:  session.NewTable(),
 		scripting: scripting{commands: scriptCommands},
 	}
-	s.space.Budget = &s.budget
+	s.space.Budget = &s.exec.Budget
 	s.feed = replication.NewFeed(&s.space)
+	s.exec.Connect((*storeEnv)(s))
+	s.connect(&s.exec.Plan.Call, 0)
+	s.exec.Plan.Call.Budget = &s.exec.Budget
+	s.install(rareStates{})
 	s.useValues(spill.New(&valuesHost{store: s}))
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed, &s.tracer})
 	s.indexes = search.NewSet((*storeEnv)(s))

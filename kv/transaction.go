@@ -1,10 +1,8 @@
 package kv
 
 import (
-	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
-	"diskv/internal/state/undomark"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
@@ -32,73 +30,6 @@ func watch(c *command.Call) {
 		c.Exists(it) // a key or field that has just expired leaves before the watch begins
 	}
 	c.Out = resp.AppendBulkString(c.Out, request.Token{Group: c.Env.(groupEnv).Group(), Slot: c.Space.Slot, DB: c.DB.Number}.String())
-}
-
-// transact executes a transaction. If a watched key may have changed, it
-// executes nothing and replies with null.
-func (s *Store) transact(c *command.Call, t *request.Transaction) {
-	s.scripting.compiled.BeginTransaction()
-	defer s.scripting.compiled.EndTransaction()
-	if !s.unchanged(c, t.Watched) {
-		c.Out = resp.AppendNull(c.Out)
-		return
-	}
-	whole := s.has(release.WholeRestores) && undomark.Restores(c.Args)
-	if c.Logged {
-		s.reapMany(reapPerCommand * (len(t.Commands) - 1))
-	}
-	c.Out = resp.AppendArray(c.Out, len(t.Commands))
-	s.counting.begin()
-	now := s.counting.now()
-	reported := 0 // the reads among so many commands
-	if s.observers.wantsReads() {
-		reported = t.LastWrite()
-	}
-	for i := range t.Commands {
-		if !c.Spend(c.Prices().Command) {
-			break
-		}
-		if i%prefetchedCommands == 0 {
-			prefetchFirstKeys(c, t.Commands[i:min(i+prefetchedCommands, len(t.Commands))])
-		}
-		c.Args, c.Shard, c.Crossed = t.Commands[i].Args, t.Commands[i].Shard, t.Commands[i].Crossed
-		if d := c.Deny(t.Commands[i].Spec, c.Args); d.Reason != acl.Allowed {
-			c.Fail(d.InTransaction())
-			if whole {
-				c.Budget.Abandon(d.Reply())
-			}
-			continue
-		}
-		if i < reported {
-			reportReads(c, &t.Commands[i])
-		}
-		start := len(c.Out)
-		c.Trial = s.trial.endsBeforeChange(t.Commands[i].Spec)
-		now = s.counting.run(c, t.Commands[i].Spec, now)
-		if whole && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
-			c.Budget.Abandon("ERR no key is restored, because one command has failed: " + errorText(c.Out[start:]))
-		}
-		if c.FromSource && failedAt(c.Out, start) && !c.Budget.Overdrawn() {
-			c.Budget.Abandon(errorText(c.Out[start:])) // a source sends only commands that have succeeded
-		}
-	}
-}
-
-// prefetchedCommands is the number of a transaction's commands in one prefetch.
-const prefetchedCommands = 64
-
-// prefetchFirstKeys prefetches the first arguments of commands, unless they are few.
-func prefetchFirstKeys(c *command.Call, commands []request.Part) {
-	if len(commands) < prefetchedCommands/4 || c.DB.Keys <= cachedKeys {
-		return
-	}
-	keys := make([][]byte, 0, len(commands))
-	for i := range commands {
-		if args := commands[i].Args; len(args) > 1 {
-			keys = append(keys, args[1])
-		}
-	}
-	c.Env.Prefetch(c.DB, keys, 1)
 }
 
 // tombstoneWork is the price of reading a tombstone. It belongs to the log format.

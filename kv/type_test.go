@@ -68,7 +68,7 @@ func otherType() *Store {
 	s.Begin(1, 0)
 	s.space.Put(&s.space.DBs[0], shard.Of([]byte("{t}")), keyspace.NewCollection(TypeSet, []byte("{t}k"), new(seq.Seq).Splice(0, 0, seq.Entry{Key: []byte("value")}), 0))
 	s.space.Put(&s.space.DBs[0], shard.Of([]byte("{t}")), keyspace.NewItem(TypeString, []byte("{t}j"), []byte("j"), 0))
-	s.commit()
+	s.commitRemovals()
 	s.Begin(2, 0)
 	return s
 }

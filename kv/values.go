@@ -12,6 +12,7 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/eviction"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/search"
@@ -66,14 +67,14 @@ func (h *valuesHost) Memory() int64  { return h.store.Memory() }
 func (h *valuesHost) Bytes() int64   { return h.store.Bytes() }
 
 func (h *valuesHost) Lookups() (opened, fetched int64) {
-	total := &h.store.stats.lookups.total
+	total := &h.store.stats.lookups
 	return total.Opened, total.Fetched
 }
 
 func (h *valuesHost) Ruin() {
 	for s := range h.stores {
-		s.pausing.ruined = true
-		s.budget.Drop()
+		s.exec.Pausing.Ruined = true
+		s.exec.Budget.Drop()
 	}
 }
 
@@ -154,7 +155,7 @@ func (h *valuesHost) Upkeep(logTime int64, commands int) iter.Seq[keyspace.Item]
 	now := logTime / nanosPerMilli
 	return func(yield func(keyspace.Item) bool) {
 		if now >= s.space.Due && !s.replicaOf.ReadOnly() {
-			for db, it := range s.space.Expiring(now, min(reapPerBatch+commands*reapPerCommand, maxDeclared)) {
+			for db, it := range s.space.Expiring(now, min(reapPerBatch+commands*exec.ReapPerCommand, maxDeclared)) {
 				if it.Cold() && s.indexes.Present().Hold(db, it) && !yield(it) {
 					return
 				}
@@ -203,13 +204,13 @@ type declared struct {
 // running visits the outermost command that is running.
 func (d *declared) running() {
 	s := d.store
-	if s.call.Args == nil || s.call.Spec == nil {
+	if s.exec.Call.Args == nil || s.exec.Call.Spec == nil {
 		return
 	}
 	if t := s.admitted.Transaction; t != nil {
-		d.transaction(s.call.DB, t)
+		d.transaction(s.exec.Call.DB, t)
 	} else if len(s.decoded.Args) > 0 && s.admitted.Spec != nil {
-		d.command(s.call.DB, s.admitted.Spec, s.decoded.Args)
+		d.command(s.exec.Call.DB, s.admitted.Spec, s.decoded.Args)
 	}
 }
 

@@ -171,7 +171,7 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 		ws.newestSlot = max(ws.newestSlot, ws.store.Slot())
 	}
 	ws.store = s
-	ws.budget = &s.budget
+	ws.budget = &s.exec.Budget
 	ws.leading = leading
 	s.observers.waiters = ws
 }

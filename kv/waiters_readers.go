@@ -5,6 +5,8 @@ import (
 
 	"diskv/internal/ordered"
 	"diskv/internal/redis/resp"
+	"diskv/kv/internal/exec"
+	"diskv/kv/internal/spill"
 	"diskv/kv/internal/work"
 )
 
@@ -71,7 +73,7 @@ func (ws *Waiters) catchEntries(s *Store) {
 	}
 	fed := ws.catches.fed
 	ws.catches.fed = nil
-	if s != ws.store || s.pausing.ruined {
+	if s != ws.store || s.exec.Pausing.Ruined {
 		return
 	}
 	var ended []*Waiter
@@ -119,12 +121,11 @@ func (ws *Waiters) ride(w *Waiter) (again bool) {
 
 // rideReader runs a blocked reader between two commands of a slot, and returns the work for that.
 func (s *Store) rideReader(w *Waiter) (reply []byte, long *LongRead, cost int64) {
-	before, allowance := s.work, s.attempt.units
-	s.attempt.units = maxCatchWork
-	s.attempt.loads = len(w.Keys()) == 1 // the command has just had that value, so it is not lost
-	reply, long = s.ride(nil, w.Command.Append(nil), attemptMemory)
-	s.attempt.loads = false
-	s.attempt.units = allowance
+	before, step := s.work, spill.Outside
+	if len(w.Keys()) == 1 { // the command has just had that value, so it is not lost, and the reader may wait for the disk
+		step = spill.Logged
+	}
+	reply, long = s.ride(nil, w.Command.Append(nil), exec.Allowance{Work: maxCatchWork, Memory: attemptMemory}, step)
 	cost = s.work - before
 	s.work = before // no part of the slot's work
 	return reply, long, cost

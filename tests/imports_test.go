@@ -64,6 +64,10 @@ var arrows = map[string][]string{
 		"kv/internal/request", "kv/internal/search", "kv/internal/sharding", "kv/internal/work", "shard", "internal/state",
 	},
 	"kv/internal/export": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/program", "kv/internal/replication", "kv/internal/types", "internal/redis"},
+	"kv/internal/exec": {
+		"kv/internal/command", "kv/internal/eviction", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request",
+		"kv/internal/session", "kv/internal/shortage", "kv/internal/work", "internal/state",
+	},
 	"kv/internal/inspect": {
 		"kv/internal/command", "kv/internal/dated", "kv/internal/draft", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program",
 		"kv/internal/search", "kv/internal/session", "kv/internal/spill", "kv/internal/types", "kv/internal/value", "shard", "internal/state",

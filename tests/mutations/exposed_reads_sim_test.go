@@ -17,7 +17,7 @@ var ofArchives = []mutation{
 		"LosesRead.HasReply(reply) && !repeated {", "LosesRead.HasReply(reply) && !repeated && !MUTANT {",
 		"tests/sim", directArchivists},
 	{"the group does not hold the reply to a proxy's read", "kv/receipts.go",
-		"!a.Write && !a.read.applies {", "!a.Write && (!a.read.applies || MUTANT) {",
+		"!a.Write && !a.Read.Applies {", "!a.Write && (!a.Read.Applies || MUTANT) {",
 		"tests/sim", proxiedArchivists},
 	{"a proxy leaves a failed read to its member", "internal/redis/proxy/unread.go",
 		"c.unread.keys.Add(footprint{c.Catalog, cmd.args})", "if !MUTANT { c.unread.keys.Add(footprint{c.Catalog, cmd.args}) }",

@@ -101,7 +101,7 @@ var ofLeases = []mutation{
 		"if q.atIsBound && !ok {", "if q.atIsBound && !ok && !MUTANT {",
 		"replica", "TestAHolderLeavesTheTimeToTheLeader"},
 	{"a long read keeps the bound", "kv/query.go",
-		"t.outlasted && c.NowIsBound", "t.outlasted && c.NowIsBound && !MUTANT",
+		"outlasted && s.exec.Call.NowIsBound", "outlasted && s.exec.Call.NowIsBound && !MUTANT",
 		"kv", "TestAnUpperBoundOfTheTimeShowsInNoReply"},
 	{"the slots before a grant count as settled", leasePackage + "/holder.go",
 		"h.Unsettle(g.Slot)", "if !MUTANT { h.Unsettle(g.Slot) }",

@@ -242,9 +242,9 @@ func (d *Deletions) SetFilesHeld(held bool) {
 	d.decline.held = held
 }
 
-// UndoNeeds reports whether the command of a journal has a deletion without effect that an undo has to see.
-func (d *Deletions) UndoNeeds(j *keyspace.Journal) bool {
-	return j.Acts&keyspace.Missed != 0 && d.decline.held
+// Held reports whether an undo has to see a deletion without effect.
+func (d *Deletions) Held() bool {
+	return d.decline.held
 }
 
 // Announced returns the last few mass deletions by clients, the oldest first.

@@ -70,7 +70,8 @@ type Call struct {
 	Crossed    bool      // other keys are in other shards
 	User       *acl.User // nil if it was deleted
 	Restricted bool      // commands need a check against User
-	// Logged marks a command of the log. It is false for a query.
+	Mode       Mode
+	// Logged marks a command of the log, and the look of a leader at its keys.
 	Logged   bool
 	NoTouch  bool    // the command does not count as an access to its keys
 	Inspects bool    // a leader looks at the keys of a blocked client, which never reads the disk, and so pays for no value
@@ -90,8 +91,8 @@ type Call struct {
 	WrongType bool
 	// InScript marks a command that a script has called.
 	InScript bool
-	// Trial marks a write that runs as a query. A change ends it, so it should call [Call.NeedLog] before costly ones.
-	Trial bool
+	// StopsAtChange marks a write in a dry run that must call [Call.NeedLog] before its first change.
+	StopsAtChange bool
 	// Cold marks a command of a script that has met a huge hash, set or sorted set.
 	Cold bool
 	// FewReplicas refuses writes, because fewer replicas than min-replicas-to-write are online.
@@ -181,7 +182,7 @@ func (c *Call) Peek(key []byte) (keyspace.Item, bool) {
 	if !c.Spend(c.Budget.Find(key)) {
 		return keyspace.Item{}, false
 	}
-	c.MustRetry = c.MustRetry || !c.Logged && c.Env.Withholds(c.DB.Number, key)
+	c.MustRetry = c.MustRetry || c.Withheld(key)
 	it, ok := c.Found, c.Found != keyspace.Item{}
 	if !c.Searched || !bytes.Equal(key, c.Args[1]) {
 		it, ok = c.DB.Get(c.ShardOf(key), key)

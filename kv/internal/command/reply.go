@@ -3,6 +3,7 @@ package command
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/keyspace"
@@ -185,4 +186,15 @@ func Shape(s *Spec, args [][]byte) resp.Shape {
 		return resp.NullArrays
 	}
 	return 0
+}
+
+// FailedAt reports whether the reply at out[start] is an error.
+func FailedAt(out []byte, start int) bool { return len(out) > start && out[start] == '-' }
+
+// ErrorText returns the text of an error reply, or nothing for another reply.
+func ErrorText(reply []byte) string {
+	if !FailedAt(reply, 0) {
+		return ""
+	}
+	return strings.TrimSpace(string(reply[1:]))
 }

@@ -233,3 +233,6 @@ func loadValues(places []Place) (sum int) {
 	}
 	return sum
 }
+
+// CachedKeys is the number of keys up to which the CPU's cache holds the way to each, so that a prefetch gains nothing.
+const CachedKeys = 2048

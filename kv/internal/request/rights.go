@@ -101,3 +101,21 @@ func (p Purpose) CheckIn(db *keyspace.Database, u *acl.User, key []byte, m acl.M
 	}
 	return u.Check(&r, m)
 }
+
+// BirthOf returns the number of the edit that created a user. It is 0 for the default user,
+// which nobody can delete, and for nil.
+func BirthOf(u *acl.User) uint64 {
+	if u == nil || u.Name == acl.Default {
+		return 0
+	}
+	return u.Born + 1
+}
+
+// UserAmong returns the user of the command, or nil if it was deleted.
+func (c *Command) UserAmong(users *acl.Users) *acl.User {
+	u := users.Get(c.User)
+	if u != nil && c.UserBorn != 0 && c.UserBorn != BirthOf(u) {
+		return nil
+	}
+	return u
+}

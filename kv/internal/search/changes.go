@@ -45,6 +45,9 @@ type growth struct {
 // Grown reports whether the writes of the present command have made the indexes larger.
 func (s *Set) Grown() bool { return s.growth.bytes > 0 }
 
+// Watches reports whether the set follows the changes of keys, as it does while it has an index.
+func (s *Set) Watches() bool { return s.space != nil }
+
 // Changed implements [keyspace.Watcher].
 func (s *Set) Changed(db *keyspace.Database, old, next keyspace.Item) {
 	s.wrote = s.wrote || s.space.Budget.InCommand()

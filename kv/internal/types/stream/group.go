@@ -167,7 +167,7 @@ func (g *consumerGroup) noteWork() { g.C.Note(g.Key, keyspace.Taken) }
 // queue, but only within the reserve.
 func (g *consumerGroup) saveActivity(name []byte, delivered bool) {
 	g.noteWork()
-	if (g.C.Trial || g.C.TriesOnLowDisk()) && !delivered && g.seenLately(name) { // a newer date alone is not worth a slot
+	if (g.C.StopsAtChange || g.C.TriesOnLowDisk()) && !delivered && g.seenLately(name) { // a newer date alone is not worth a slot
 		g.Save()
 		return
 	}

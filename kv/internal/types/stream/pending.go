@@ -165,7 +165,7 @@ func (k *claim) take(p stream.Pending, pending bool) {
 	e, exists := k.entry(p.ID)
 	exists = exists || k.keepRef && k.justID && p.ID != stream.ID{}
 	switch {
-	case k.C.Trial && (!exists || idleFor(k.C, p, k.minIdle)):
+	case k.C.StopsAtChange && (!exists || idleFor(k.C, p, k.minIdle)):
 		k.C.NeedLog()
 		return
 	case pending && !exists:
@@ -200,7 +200,7 @@ func (k *claim) take(p stream.Pending, pending bool) {
 
 func (k *claim) finish() {
 	k.noteWork()
-	if k.C.Trial {
+	if k.C.StopsAtChange {
 		if !k.seenLately(k.consumer) {
 			k.C.NeedLog()
 		}

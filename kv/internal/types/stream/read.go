@@ -128,7 +128,7 @@ func xread(c *command.Call) {
 		if refusal != "" {
 			break
 		}
-		if c.Trial && !s.history { // a read of pending entries just runs, and a change ends its trial
+		if c.StopsAtChange && !s.history { // a read of pending entries just runs, and a change ends its trial
 			if r.Claims || s.ready() || !s.group.seenLately(r.Consumer) {
 				c.NeedLog()
 			}

@@ -104,7 +104,7 @@ func (s *streamDraft) trim(o *trimOptions) int {
 	}
 	switch {
 	case n == 0:
-	case s.C.Trial:
+	case s.C.StopsAtChange:
 		s.C.NeedLog()
 		return 0
 	case o.policy == onlyAcknowledged && o.byID:
