@@ -10,6 +10,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/shard"
 	"diskv/tests/support/kvtest"
 	"diskv/tests/support/mix"
 	"diskv/tests/support/seed"
@@ -76,6 +77,25 @@ func TestTraceSeparatesAnExpiredKeyFromTheCommandThatMeetsIt(t *testing.T) {
 	m.Sleep(time.Second) // more keys expire than one batch removes
 	m.Expect("SET k new", "OK")
 	require.Equal(t, []string{"1 true true false", "1 false false true"}, got)
+}
+
+func TestTraceFollowsAKeyToItsNextGroup(t *testing.T) {
+	c := kvtest.Configs(kvtest.Give(1, 0, shard.Count-1), kvtest.Give(2, 0, shard.Count-1))
+	from, to := kvtest.NewGroup(t, 1), kvtest.NewGroup(t, 2)
+	from.Take(c[1], c[0])
+	to.Take(c[1], c[0])
+	from.Expect("SET k v", "OK")
+	var got []string
+	for _, m := range []*kvtest.Machine{from, to} {
+		m.Store.Trace(func(e *kv.Effect) {
+			for change := range e.Changes() {
+				got = append(got, fmt.Sprint(e.Cause == kv.ByShardMove, e.N, e.Tenure(change.Key), change.After.Exists()))
+			}
+		})
+		m.Take(c[2], nil)
+	}
+	to.Pull(from, 1<<20)
+	require.Equal(t, []string{"true 1 1 false", "true 1 2 true"}, got)
 }
 
 func TestNarrowKeepsOnlyTheEditsOfLargeCollections(t *testing.T) {
