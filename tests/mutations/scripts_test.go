@@ -112,7 +112,7 @@ var ofScripts = []mutation{
 		"!c.Logged && expiry > c.Log", "!MUTANT && !c.Logged && expiry > c.Log",
 		"kv", "TestATrialDoesNotActOnAClockThatMayBeAhead"},
 	{"a dry run counts as an access", "kv/env.go",
-		"if e.trial.holding {", "if e.trial.holding && !MUTANT {",
+		"if e.exec.Held.Holding() {", "if e.exec.Held.Holding() && !MUTANT {",
 		"kv", "TestEachDryRunAgreesWithTheLog"},
 	{"a postponed dry run goes on reading values", "kv/internal/spill/load.go",
 		"|| v.reader.postponed)", "|| v.reader.postponed && !MUTANT)",

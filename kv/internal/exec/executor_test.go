@@ -22,7 +22,7 @@ var toys = request.NewTable(command.Group("string", []command.Entry{
 		c.Store(c.Args[1], c.Args[2], 0)
 		c.OK()
 	}},
-	{Name: "del", Arity: 2, Flags: command.Write, Keys: oneKey, Syntax: "@key", Run: func(c *command.Call) {
+	{Name: "del", Arity: 2, Flags: command.Write, Keys: oneKey, Idle: command.InAnyForm, Syntax: "@key", Run: func(c *command.Call) {
 		Of(c).Held.Do(0, func() { c.Env.(*rig).effects++ })
 		c.Yes(c.Remove(c.Args[1]))
 	}},
