@@ -28,9 +28,21 @@ func TestBelowTheFloorOnlyStatusAndUpgradeWork(t *testing.T) {
 				require.Equal(t, cli.ExitFailure, got.status, line)
 				require.Regexp(t, "^[^\n]*"+want+"[^\n]*\n$", got.stderr, line)
 			}
-			require.Regexp(t, "next: .*"+want, succeeds(t, do("status")))
+			status := do("status")
+			require.NotZero(t, status.status)
+			require.Regexp(t, "next: .*"+want, status.stdout)
 			require.Regexp(t, want, do("upgrade", "status").stderr)
 			require.Contains(t, succeeds(t, do("upgrade", "finish")), "the leader raises")
 		})
 	}
+}
+
+func TestUpgradeStatusPromisesNothingOfAGroupThatDoesNotServe(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1)
+		unformed := strings.NewReplacer("feature_level:"+release.Current.String(), "feature_level:0.1")
+		do := at(t, startProxy(t, g.Addrs[0], 0, unformed))
+		require.Contains(t, succeeds(t, do("upgrade", "status")), "the group does not serve yet")
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/internal/cli"
+	"diskv/internal/release"
 )
 
 // upgradeStatus is the JSON output of upgrade status.
@@ -90,6 +91,8 @@ func (a *app) printUpgrade(ctx context.Context, best member, members []member) e
 		ahead := slices.IndexFunc(s.Members, func(m memberRelease) bool { return m.supportsOtherThan(s.Level) })
 		behind := slices.ContainsFunc(s.Members, func(m memberRelease) bool { return !m.supportsOtherThan(s.Level) })
 		switch {
+		case best.info["diskv_version"] == release.Version && release.Lacks(s.Level, release.Floor):
+			a.Printf("feature level %s: the group does not serve yet: see diskvctl status\n", s.Level)
 		case s.Next == s.Level && silent >= 0:
 			a.Printf("feature level %s: the release at %s is unknown, and so is whether an upgrade is pending\n", s.Level, members[silent].address)
 		case s.Next == s.Level && !behind && best.info["service"] == "sharded":

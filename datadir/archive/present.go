@@ -40,7 +40,7 @@ func PresentIn(directory string, slot paxos.Slot, m replica.StateMachine) *Prese
 
 var (
 	errLacksNewest   = errors.New("the archive lacks its newest entries")
-	errSingleBackups = errors.New("a single backup does not know the later changes")
+	errSingleBackups = errors.New("it ends with a snapshot, as a single backup does, and so does not know the later changes")
 )
 
 // Outdated returns an error unless the history has followed its group as a continuous archive, up to its last object.

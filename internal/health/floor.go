@@ -15,7 +15,8 @@ func (f *Facts) BelowFloor() (problem, step string) {
 		return fmt.Sprintf("runs release %s, and diskv %v works only beside %v or later", f.Version, release.Current, release.Floor),
 			fmt.Sprintf("use the diskvctl of its release, or upgrade it: go through %v, or stop all members and start them with %v", release.Floor, release.Current)
 	case release.Lacks(f.Version, release.Current) && f.Standing.Ready && release.Lacks(f.Level, release.Floor):
-		return fmt.Sprintf("has feature level %s, and diskv %v needs %v", f.Level, release.Current, release.Floor), "run diskvctl upgrade finish"
+		return fmt.Sprintf("has feature level %s, and diskv %v needs %v", f.Level, release.Current, release.Floor),
+			fmt.Sprintf("run diskvctl upgrade finish, or start all members with %v if one is gone for good", release.Current)
 	}
 	return "", ""
 }
@@ -28,4 +29,13 @@ func (j *judge) outdatedMember(all []*Member) {
 			return
 		}
 	}
+}
+
+// leadsBelowFloor reports whether the leader keeps its group below the floor.
+func (j *judge) leadsBelowFloor() bool {
+	if j.leaderFacts() == nil {
+		return false
+	}
+	problem, _ := j.leaderFacts().BelowFloor()
+	return problem != ""
 }

@@ -39,7 +39,7 @@ var (
 	librariesDropped    = Kind{"libraries_dropped", CheckMembers, Warning, Healthy}
 	diskLost            = Kind{"disk_lost", CheckLosses, Warning, Healthy}
 	clocksDiffer        = Kind{"clocks_differ", CheckClock, Advice, Healthy}
-	belowFloor          = Kind{"below_floor", CheckVersions, Warning, Healthy}
+	belowFloor          = Kind{"below_floor", CheckVersions, Fault, Degraded}
 	versionsDiffer      = Kind{"versions_differ", CheckVersions, Advice, Healthy}
 
 	filesDamaged    = Kind{"files_damaged", CheckMembers, Fault, AtRisk}

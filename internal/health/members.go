@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/release"
 	"diskv/internal/state/groupopt"
 	"diskv/internal/sys/input"
 )
@@ -41,6 +42,7 @@ func (j *judge) votes() {
 		case m.State == Lost:
 			j.explain(m, missing, "lost its disk, and "+copies, "Wait: it recovers by itself. "+stopNobody)
 		case m.Facts != nil && m.Facts.Files.Damaged: // it has its own finding
+		case m.Facts != nil && release.Lacks(m.Facts.Level, release.Floor) && j.leadsBelowFloor(): // that is the finding
 		default:
 			j.explain(m, missing, "runs, but is not ready", j.checkNetwork(m))
 		}

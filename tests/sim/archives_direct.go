@@ -6,6 +6,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/settle"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -94,7 +95,7 @@ func (c *connection) nextPart() (part []*operation) {
 func (c *connection) partLength() int {
 	const longestCommand = 64 // with its marks
 	r := c.at.rep
-	if !c.commands[0].prepare().Write || r.Splits(longestCommand) {
+	if !c.commands[0].prepare().Write || r.Splits(longestCommand) || r.Level() < release.Floor { // the ancient build logs no read
 		return 1
 	}
 	_, lowDisk := c.at.loop.LowDisk()

@@ -14,7 +14,7 @@ func TestArchivistsLoseNoRecord(t *testing.T) {
 
 // The same holds for those of TestProxy.
 func TestArchivistsLoseNoRecordBehindTheProxy(t *testing.T) {
-	meet(t, Options{Proxy: true, Ops: defaultOps}, searchOrder(1, 1500, 1, 23, 29, 112),
+	meet(t, Options{Proxy: true, Ops: defaultOps}, searchOrder(1, 1500, 1, 23, 29, 80),
 		"proxy: link resumed after a long read",
 		"proxy: write refused behind a failed read",
 		"proxy: transaction aborted behind a failed read",
