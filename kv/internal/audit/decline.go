@@ -38,7 +38,7 @@ func (d *decline) check(c *keyspace.Change, space *keyspace.Space, f *Facts) {
 	peak := keyspace.Loss{Keys: int64(space.Keys) + d.belowPeak.Keys, Bytes: space.Bytes - f.SessionBytes + d.belowPeak.Bytes}
 	switch {
 	case c.Vacated != nil || isMass(d.belowPeak, peak):
-		*d = decline{slot: space.Slot, at: f.LogTime, watched: d.watched, held: d.watched}
+		d.recordMass(space.Slot, f.LogTime)
 	case isMass(keyspace.Loss{Keys: beginningShare * d.belowPeak.Keys, Bytes: beginningShare * d.belowPeak.Bytes}, peak):
 		d.shrinkingAt = f.LogTime
 	}
@@ -48,4 +48,9 @@ func (d *decline) check(c *keyspace.Change, space *keyspace.Space, f *Facts) {
 func isMass(l, peak keyspace.Loss) bool {
 	return l.Keys >= min(max(peak.Keys/massShare, keyspace.FewKeys), manyKeys) ||
 		l.Bytes >= min(max(peak.Bytes/massShare, keyspace.FewBytes), manyBytes)
+}
+
+// recordMass notes a mass deletion. A member that watches will hold its files.
+func (d *decline) recordMass(slot uint64, logTime int64) {
+	*d = decline{slot: slot, at: logTime, watched: d.watched, held: d.watched}
 }

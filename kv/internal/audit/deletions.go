@@ -186,7 +186,7 @@ func (d *Deletions) record(w *deletions.Write, space *keyspace.Space, f *Facts) 
 	verdict := d.culprits.Record(w, &d.effect, deletions.Size{Keys: int64(space.Keys), Bytes: space.Bytes})
 	switch verdict {
 	case deletions.Mass:
-		d.decline = decline{slot: space.Slot, at: f.LogTime}
+		d.decline.recordMass(space.Slot, f.LogTime)
 	case deletions.Beginning:
 		d.decline.shrinkingAt = f.LogTime
 	case deletions.Routine:

@@ -174,3 +174,13 @@ func TestOnlyAnUndoThatWritesItsMarkEndsAnAnnouncement(t *testing.T) {
 }
 
 func words(line string) [][]byte { return bytes.Fields([]byte(line)) }
+
+// A logout in the same turn must reach the log, before the member has heard of the deletion.
+func TestAnAnnouncedDeletionIsHeldAtOnce(t *testing.T) {
+	s := newScene()
+	s.watch.SetFilesHeld(false)
+	s.del("order", 0, 200)
+	s.commit(request.Command{})
+	require.Len(t, s.watch.Announced(), 1)
+	require.True(t, s.watch.Held())
+}
