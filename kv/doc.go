@@ -57,5 +57,5 @@
 // To read this package, begin with apply.go, the path of a command, and state.go, the
 // list of the parts.
 //
-// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
+// This package is not meant for embedding, and its exported names may change. Use [diskv/server] for that.
 package kv

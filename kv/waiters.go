@@ -12,6 +12,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
+	"diskv/shard"
 )
 
 // A blocking command such as BLPOP cannot wait inside the log, where it would hold up all others. So the leader keeps
@@ -117,6 +118,7 @@ type Waiters struct {
 	budget  *work.Budget // of the present query of that store
 	leading bool
 	keys    map[databaseKey]*awaitedKey
+	byShard [256]int32 // counts of keys; see nearby
 	pending []*awaitedKey
 	all     bool                // any key may have changed
 	sharded bool                // at the last step
@@ -228,6 +230,7 @@ func (ws *Waiters) queue(at databaseKey, from waitKind) *waitQueue {
 	if k == nil {
 		k = &awaitedKey{databaseKey: at}
 		ws.keys[at] = k
+		*ws.nearby(shard.Of([]byte(at.name)))++
 	}
 	for _, l := range k.queues {
 		if l.waitKind == from {
@@ -297,6 +300,7 @@ func (ws *Waiters) answer(w *Waiter, reply []byte) {
 		}
 		if len(l.key.queues) == 0 {
 			delete(ws.keys, l.key.databaseKey)
+			*ws.nearby(shard.Of([]byte(l.key.name)))--
 		}
 	}
 	ws.bytes -= w.size
@@ -360,13 +364,17 @@ func (ws *Waiters) reviewAll() {
 
 func (ws *Waiters) empty() bool { return ws == nil || len(ws.keys) == 0 }
 
+// nearby returns the number of awaited keys in a shard and in some others. A job queue always has blocked clients, and
+// without that count each write would hash its key.
+func (ws *Waiters) nearby(id shard.ID) *int32 { return &ws.byShard[int(id)%len(ws.byShard)] }
+
 // recordChange takes a change of a successful command.
 func (ws *Waiters) recordChange(c *keyspace.Change) {
 	switch {
 	case ws.empty():
 	case c.Vacated != nil:
 		ws.all = true
-	case c.DB != nil:
+	case c.DB != nil && *ws.nearby(c.Shard()) > 0:
 		if k := ws.keys[databaseKey{c.DB.Number, string(c.Before.Key())}]; k != nil {
 			k.changed = ws.nextSerial()
 			ws.review(k)

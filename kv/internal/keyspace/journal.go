@@ -29,6 +29,9 @@ type Change struct {
 	Latest  int      // [Journal.Changes] after the last change that the record stands for
 }
 
+// Shard returns the shard of the key.
+func (c *Change) Shard() shard.ID { return c.shard }
+
 // Journal holds the changes of the present command. A key has one record however often it changes,
 // so the journal keeps no value that the command has stored and replaced again.
 //
