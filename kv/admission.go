@@ -16,12 +16,6 @@ import (
 // admission is an admitted command with what belongs to one execution of it.
 type admission struct{ exec.Request }
 
-// admitKeys checks the keys of a command that is no transaction.
-func admitKeys(s *Spec, args [][]byte) (a admission, refusal string) {
-	refusal = a.AdmitAs(commands, s, args, nil)
-	return a, refusal
-}
-
 // admit is [request.Admission.Admit] with the feature level, and with the rules of a sharded
 // group: one database, and one shard for all keys. The result is valid until the next call.
 func (s *Store) admit(cmd *Command) (a *admission, refusal string) {

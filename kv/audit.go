@@ -76,16 +76,7 @@ func (s *Store) Misfits() []Misfit { return s.stats.clusterCheck.Misfits() }
 func (s *Store) MisfitsCover(now time.Duration) time.Duration { return s.stats.clusterCheck.Cover(now) }
 
 func (e *storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byte) {
-	(*Store)(e).recordForCluster(c, reason, func() [][]byte { return [][]byte{arg} })
-}
-
-// recordForCluster counts a running call that a cluster would refuse.
-func (s *Store) recordForCluster(c *command.Call, reason string, example func() [][]byte) {
-	kind := audit.CallKind{Spec: c.Spec, Reason: reason}
-	s.stats.clusterCheck.Record(kind, c.Now+s.wallOffset, example)
-	if s.exec.Held.Holding() {
-		s.exec.Held.OnDrop(func() { s.stats.clusterCheck.TakeBack(kind) })
-	}
+	e.stats.clusterCheck.RecordCall(c, &e.exec.Held, reason, func() [][]byte { return [][]byte{arg} })
 }
 
 // The types of a [Store.Trace].

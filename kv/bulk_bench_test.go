@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"diskv/internal/release"
-	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 )
 
@@ -73,7 +72,8 @@ func BenchmarkBudgetPrices(b *testing.B) {
 			defer runtime.UnlockOSThread()
 			var took, nominal time.Duration
 			for range b.N {
-				h.s.penalties, h.s.scripting.readPenalties, h.s.stall = program.Penalties{}, program.Penalties{}, stall{}
+				h.s.scripting.ClearPenalties()
+				h.s.stall = stall{}
 				h.restock()
 				h.s.RaiseLevel(release.Current)
 				h.s.setup.Settings.TimeLimit = limit.Milliseconds()

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/scripting"
 )
 
 // ProxyCatalog returns the description of the commands that diskvd proxy needs. It is not meant for embedding.
@@ -51,7 +52,7 @@ func (catalog) Footprint(args [][]byte, visit func(key []byte)) (named bool) {
 	return refusal == "" && visitKeys(r.Spec, args, visit)
 }
 
-// moreServerCommands are the commands that a member answers itself, besides [serverCommands] and those of diskv.
+// moreServerCommands are the commands that a member answers itself, besides [scripting.ServerCommands] and those of diskv.
 var moreServerCommands = []string{"asking", "debug", "echo", "lolwut", "memory", "pfselftest", "ping", "readonly", "readwrite", "sentinel", "time", "wait", "waitaof"}
 
 func ofMember(word []byte) bool {
@@ -62,7 +63,7 @@ func ofMember(word []byte) bool {
 		}
 	}
 	name := string(lower)
-	return strings.HasPrefix(name, "diskv.") || slices.Contains(serverCommands, name) || slices.Contains(moreServerCommands, name)
+	return strings.HasPrefix(name, "diskv.") || slices.Contains(scripting.ServerCommands, name) || slices.Contains(moreServerCommands, name)
 }
 
 func blockingTraits(r Resolved, args [][]byte) relay.Traits {

@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/generic"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/setup"
 	"diskv/kv/internal/types"
@@ -17,7 +18,7 @@ import (
 const databaseName = "diskv.db"
 
 // commands is the table of all commands.
-var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands, replication.Commands, setup.Commands, eviction.Commands)...)
+var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands, scripting.Commands, replication.Commands, setup.Commands, eviction.Commands)...)
 
 // keyCommands are the commands that see only keys and their indexes.
 var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
@@ -45,46 +46,10 @@ var storeCommands = command.Group("server", []command.Entry{
 		Syntax: "@key #numwatched [(token watched-key)...] [(#numargs command [arg...])...]",
 		Group:  "transactions", Since: "0.1.0", Complexity: "Depends on the commands.", Summary: "Execute commands atomically if watched keys have not changed"},
 
-	{Name: "eval", Arity: -3, Flags: Write | command.Scripted, Keys: command.Keys{First: 3, Step: 1, Use: "RW access update"},
-		Run: eval, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "script #numkeys [@key...] [arg...]", Group: "scripting", Since: "2.6.0", Complexity: "Depends on the script.", Summary: "Run a Lua script"},
-	{Name: "eval_ro", Arity: -3, Flags: ReadOnly | command.Scripted, Keys: command.Keys{First: 3, Step: 1, Use: "RO access"},
-		Run: eval, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "script #numkeys [@key...] [arg...]",
-		Group:  "scripting", Since: "7.0.0", Complexity: "Depends on the script.", Summary: "Run a Lua script that only reads"},
-	{Name: "evalsha", Arity: -3, Flags: Write | command.Scripted | command.StoredPrograms, Keys: command.Keys{First: 3, Step: 1, Use: "RW access update"},
-		Run: evalSHA, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "sha1 #numkeys [@key...] [arg...]", Group: "scripting", Since: "2.6.0", Complexity: "Depends on the script.", Summary: "Run a stored script"},
-	{Name: "evalsha_ro", Arity: -3, Flags: ReadOnly | command.Scripted | command.StoredPrograms, Keys: command.Keys{First: 3, Step: 1, Use: "RO access"},
-		Run: evalSHA, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "sha1 #numkeys [@key...] [arg...]",
-		Group:  "scripting", Since: "7.0.0", Complexity: "Depends on the script.", Summary: "Run a stored script that only reads"},
-	{Name: "fcall", Arity: -3, Flags: Write | command.Scripted | command.StoredPrograms, Keys: command.Keys{First: 3, Step: 1, Use: "RW access update"},
-		Run: fcall, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "function #numkeys [@key...] [arg...]",
-		Group:  "scripting", Since: "7.0.0", Complexity: "Depends on the script.", Summary: "Run a function of a library"},
-	{Name: "fcall_ro", Arity: -3, Flags: ReadOnly | command.Scripted | command.StoredPrograms, Keys: command.Keys{First: 3, Step: 1, Use: "RO access"},
-		Run: fcall, Reply: command.OneValue, Layout: command.Counted,
-		Syntax: "function #numkeys [@key...] [arg...]",
-		Group:  "scripting", Since: "7.0.0", Complexity: "Depends on the script.", Summary: "Run a function that only reads"},
-
-	{Name: "publish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, Run: publish,
-		Syntax: "channel message",
-		Group:  "pubsub", Since: "2.0.0", Complexity: "O(N+M) for N receivers and M patterns.", Summary: "Send a message to the subscribers of a channel"},
-	{Name: "spublish", Arity: 3, Flags: PubSub | Loading | Stale | Fast, Keys: command.OneKey("not_key"), Run: publish,
-		Syntax: "shardchannel message",
-		Group:  "pubsub", Since: "7.0.0", Complexity: "O(N) for N receivers.", Summary: "Send a message to the subscribers of a shard channel"},
-
 	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
 		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,
 		Syntax: "[REFUND|ACK] [receipts]", Group: "generic", Since: "0.6.0", Complexity: "O(N) where N is the size of the kept reply.",
 		Summary: "Fetch the reply of a session's operation, or prevent the operation; diskvd proxy sends it"},
-
-	// Containers.
-	{Name: "function", Arity: -2, Subcommands: functionSubcommands,
-		Group: "scripting", Since: "7.0.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on function libraries"},
-	{Name: "script", Arity: -2, Subcommands: scriptSubcommands,
-		Group: "scripting", Since: "2.6.0", Complexity: "Depends on subcommand.", Summary: "A container for commands on stored scripts"},
 
 	// Prepare unwraps DISKV.ONCE key session number command ..., and DISKV.DB index command ...
 	{Name: databaseName, Arity: -3, Flags: Write | NoMulti,

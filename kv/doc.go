@@ -53,7 +53,7 @@
 // the keys of internal/keyspace, and cannot reach the Store. Neither can the other
 // parts of the state: internal/session, internal/program, internal/sharding and
 // internal/setup. Each has its rules and its records, in the format of internal/image.
-// internal/audit follows the commits, and changes no state.
+// internal/scripting runs scripts. internal/audit follows the commits, and changes no state.
 // To read this package, begin with apply.go, the path of a command, and state.go, the
 // list of the parts.
 //

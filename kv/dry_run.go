@@ -44,7 +44,7 @@ func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *admission) exec.
 	way.Allowance = examiningAllowance
 	way.NowIsBound = way.NowIsBound && mode != command.Rehearsal
 	s.replan()
-	s.scripting.queryTime = max(s.logTime, now)
+	s.scripting.QueryTime = max(s.logTime, now)
 	out := s.runDry(way, nil, a)
 	s.exec.Drop()
 	return out.Effect

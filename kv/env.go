@@ -24,10 +24,6 @@ func (s *Store) connect(c *command.Call, db uint8) {
 	c.RecentNodes = &s.caches.nodes
 }
 
-// storeOf returns the store on which a call runs. The commands of this package need it, so
-// they never run on a [View].
-func storeOf(c *command.Call) *Store { return c.Env.(*storeEnv).store() }
-
 func (e *storeEnv) store() *Store { return (*Store)(e) }
 
 func (e *storeEnv) Memory() int64            { return e.store().Memory() }
@@ -41,7 +37,7 @@ func (e *storeEnv) ChangedAll()              { e.observers.changedAll(CacheObser
 
 func (e *storeEnv) Chance(c *command.Call) *rand.Rand {
 	if c.InScript {
-		return rand.New(new(e.scripting.host.drawFor(c)))
+		return rand.New(new(e.scripting.Draw(c)))
 	}
 	return rand.New(new(e.exec.NextSource(c)))
 }
@@ -104,9 +100,9 @@ func (e *storeEnv) Unchanged(c *command.Call, watched []request.WatchedKey) bool
 
 func (e *storeEnv) SetInTransaction(in bool) {
 	if in {
-		e.scripting.compiled.BeginTransaction()
+		e.scripting.Compiled.BeginTransaction()
 	} else {
-		e.scripting.compiled.EndTransaction()
+		e.scripting.Compiled.EndTransaction()
 	}
 }
 

@@ -35,11 +35,3 @@ func (s *Store) shareForward() {
 		s.setup.ShareScope(s.shards.Group())
 	}
 }
-
-// errAllKeysInScript returns the refusal of a command on all keys in a script.
-func errAllKeysInScript(level release.Level) string {
-	if level < release.ClusterForward {
-		return "ERR a script sees only the keys of one group, and keyspace-scope is cluster: send this command outside the script"
-	}
-	return "ERR a script sees only the keys of one group, and this cluster forwards: send this command outside the script"
-}

@@ -9,6 +9,7 @@ import (
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/replication"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/sharding"
@@ -163,7 +164,7 @@ func (s *Store) Digest() [sha256.Size]byte {
 }
 
 // Libraries returns the sources of the libraries of functions, in the order of their names.
-func (m *Image) Libraries() []string { return librarySources(m.programs) }
+func (m *Image) Libraries() []string { return scripting.LibrarySources(m.programs) }
 
 // Scripts returns the number of cached scripts.
 func (m *Image) Scripts() int { return m.programs.Counts().Scripts }

@@ -33,7 +33,7 @@ func (s *Store) Memory() int64 {
 func (s *Store) LimitMemory(bytes int64) {
 	s.memoryLimit = bytes
 	s.indexLimits.logged = true
-	s.trimCompiled()
+	s.scripting.Compiled.Trim(&s.scripting)
 }
 
 // LimitWorkingMemory bounds the memory that each of the following commands may add while it runs:

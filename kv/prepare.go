@@ -293,3 +293,17 @@ func converterFor(spec *Spec, t *request.Transaction, args [][]byte) (c resp.Con
 	}
 	return c
 }
+
+// Find returns the words of the command, or of the first part of the transaction, whose name matches.
+func (p *Prepared) Find(match func(name []byte) bool) [][]byte {
+	if p.transaction != nil {
+		for _, c := range p.transaction.Commands {
+			if match(c.Args[0]) {
+				return c.Args
+			}
+		}
+	} else if len(p.Command.Args) > 0 && match(p.Command.Args[0]) {
+		return p.Command.Args
+	}
+	return nil
+}

@@ -1,73 +1,16 @@
 package kv
 
 import (
-	"bytes"
-	"fmt"
 	"slices"
 
-	"diskv/internal/redis/script"
-	"diskv/internal/redis/verdict"
-	"diskv/internal/release"
-	"diskv/kv/internal/command"
-	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/sharding"
-	"diskv/kv/internal/work"
 )
 
-// Package program has the stored scripts and libraries. This file connects them with commands and with the
-// other groups of a cluster. eval.go and function.go have the commands.
-
-// changePrograms lets edit change a copy of the programs. It keeps the copy unless edit returns an error reply.
-func changePrograms(c *command.Call, edit func(*program.Edit) error) bool {
-	if !c.Spend(work.Program) {
-		return false
-	}
-	s := storeOf(c)
-	before, e := s.programs, s.programs.Edit(c.Level, c.Budget)
-	if s.SharesPrograms() {
-		e.Share(s.shards.Group(), c.DateOf(s.now()))
-	}
-	if err := edit(e); err != nil {
-		c.Fail(err.Error())
-		return false
-	}
-	s.space.Record(keyspace.Change{Undo: func() { s.programs = before }})
-	s.programs = e.Result()
-	c.Space.AddEffect(uint64(s.programs.Weight()))
-	return true
-}
-
-// limitScript sets the budget of a script or function until End. name is its hash or name.
-func limitScript(c *command.Call, name string) program.Limited {
-	s := storeOf(c)
-	if c.Logged {
-		return s.penalties.Limit(c, name, &s.exec.Overruns.Script)
-	}
-	if c.Mode.IsDry() {
-		return s.penalties.LimitTrial(c, name, &s.scripting.trialPenalties)
-	}
-	return s.scripting.readPenalties.Limit(c, name, &s.exec.Overruns.Script)
-}
-
-func librarySources(p *program.Set) (sources []string) {
-	for l := range p.Libraries {
-		sources = append(sources, l.Source)
-	}
-	return sources
-}
-
-// lowerName converts the name of a script or function for a look-up.
-func lowerName(name []byte) string {
-	lower := bytes.Clone(command.Cut(name, script.MaxName+1))
-	for i, b := range lower {
-		if b >= 'A' && b <= 'Z' {
-			lower[i] += 'a' - 'A'
-		}
-	}
-	return string(lower)
-}
+// Package program has the stored scripts and libraries. This file connects them with the other groups of a
+// cluster. Package scripting has their commands.
 
 // ProgramCounts describes the scripts and functions of a store.
 type ProgramCounts struct {
@@ -93,15 +36,15 @@ type DroppedLibrary = program.Dropped
 
 // reloadLibraries loads the libraries at a new level.
 func (s *Store) reloadLibraries() {
-	reloaded, dropped := s.programs.Reloaded(&s.scripting.engine, s.level)
+	reloaded, dropped := s.programs.Reloaded(&s.scripting.Engine, s.level)
 	s.programs = reloaded
-	s.scripting.dropped = append(s.scripting.dropped, dropped...)
+	s.droppedLibraries = append(s.droppedLibraries, dropped...)
 }
 
 // TakeDroppedLibraries removes and returns the libraries that rises have dropped. No image has them, so the caller must save them.
 func (s *Store) TakeDroppedLibraries() []DroppedLibrary {
-	dropped := s.scripting.dropped
-	s.scripting.dropped = nil
+	dropped := s.droppedLibraries
+	s.droppedLibraries = nil
 	return dropped
 }
 
@@ -112,26 +55,10 @@ type ProgramChanges struct {
 	More    bool   // the history continues
 }
 
-// storable reports whether the group can keep a library or a script of SCRIPT LOAD. Otherwise it
-// fails the call.
-func storable(c *command.Call, source string, weight int) bool {
-	switch {
-	case !c.Has(release.LargePrograms):
-		return true
-	case weight > program.Heaviest:
-		c.Fail(fmt.Sprintf(verdict.TooLargeToStoreFormat, len(source)))
-	case c.Env.Sharded() && !program.Sharable(source, weight):
-		c.Fail(fmt.Sprintf(verdict.TooLargeToCopyFormat, len(source)))
-	default:
-		return true
-	}
-	return false
-}
-
 // SharesPrograms reports whether the group has one set of libraries and loaded scripts with
 // the other groups of its cluster.
 func (s *Store) SharesPrograms() bool {
-	return s.shards.Config() != nil && s.has(release.SharedPrograms)
+	return s.scripting.SharesPrograms(s.level)
 }
 
 // sharePrograms enters the present programs into the ledger when the group begins to share them.
@@ -168,7 +95,7 @@ func (s *Store) mergePrograms(changes []byte) (refusal string) {
 	if !s.SharesPrograms() {
 		return "ERR this group does not share its programs yet"
 	}
-	p, cost, err := s.programs.Merged(changes, &s.scripting.engine, s.level, s.limit())
+	p, cost, err := s.programs.Merged(changes, &s.scripting.Engine, s.level, s.limit())
 	s.work += cost
 	if err != nil {
 		return "ERR malformed change of programs in the log: " + err.Error()
@@ -183,21 +110,7 @@ func (s *Store) mergePrograms(changes []byte) (refusal string) {
 // flag no-writes do not, and neither does SCRIPT.
 func (s *Store) MayWrite(p *Prepared) bool {
 	if p.transaction == nil {
-		return mayWrite(s.programs, p.spec, p.Command.Args)
+		return scripting.MayWrite(s.programs, p.spec, p.Command.Args)
 	}
-	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return mayWrite(s.programs, c.Spec, c.Args) })
-}
-
-func mayWrite(programs *program.Set, spec *Spec, args [][]byte) bool {
-	if !spec.IsWrite() || !spec.RunsScript() {
-		return spec.IsWrite() && !slices.Contains(scriptSubcommands, spec)
-	}
-	// The argument is a source or a name. A function may have the name of a script.
-	name, flags := lowerName(args[1]), script.DeclaredFlags(args[1])
-	if known, f := programs.Script(name), programs.Function(name); known != nil && f == nil {
-		flags = known.Flags
-	} else if f != nil && known == nil {
-		flags = f.Flags
-	}
-	return flags&script.NoWrites == 0
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return scripting.MayWrite(s.programs, c.Spec, c.Args) })
 }

@@ -109,7 +109,7 @@ func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []b
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
 	s.replan()
-	s.scripting.queryTime = max(s.logTime, now)
+	s.scripting.QueryTime = max(s.logTime, now)
 	a, refusal := s.admit(cmd)
 	if !a.Write && (a.Crossed || cmd.DB != 0) {
 		s.stats.clusterCheck.RecordAdmitted(cmd, &a.Admission, now/nanosPerMilli+s.wallOffset)

@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/rdb"
-	"diskv/internal/redis/script"
 	"diskv/internal/release"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
@@ -13,9 +12,9 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/search"
 )
 
@@ -195,7 +194,7 @@ func (h linkHost) SwapIn(from replication.Copy, cmd *Command) (failure string) {
 			return
 		}
 		staged := from.(stagedCopy)
-		taken := takePrograms(c, staged.programs)
+		taken := scripting.TakePrograms(c, staged.programs)
 		if taken {
 			s.takeKeys(c, &staged.space, &staged.indexes)
 		}
@@ -209,27 +208,6 @@ func (s *Store) takeKeys(c *command.Call, space *keyspace.Space, indexes *search
 	s.space.TakeOver(space)
 	s.indexes.TakeOver(indexes, &s.space)
 	c.OK()
-}
-
-// takePrograms replaces the libraries by those of a copy, and adds its scripts. It returns false if the call has failed.
-func takePrograms(c *command.Call, staged *program.Set) bool {
-	var libraries []*script.Library
-	for l := range staged.Libraries {
-		libraries = append(libraries, loadLibrary(c, []byte(l.Source))) // a library belongs to the engine that has loaded it
-		if len(c.Out) > 0 || !c.Going() {
-			break
-		}
-	}
-	for each := range staged.Scripts { // before Redis 7 the stream has EVALSHA
-		keep(c, each, program.Loaded)
-		if !c.Going() {
-			break
-		}
-	}
-	if len(c.Out) > 0 {
-		return false
-	}
-	return changePrograms(c, func(e *program.Edit) error { return e.Restore(libraries, program.Flush) })
 }
 
 // writeLink adds the records of the link, and those of its copy.

@@ -97,8 +97,7 @@ func (e *storeEnv) ChangeSettings(next command.Settings) (refusal string) {
 
 func (s *Store) replaceSettings(next command.Settings) {
 	if next.TimeLimit != s.setup.Settings.TimeLimit {
-		s.penalties, s.scripting.readPenalties = program.Penalties{}, program.Penalties{}
-		s.scripting.trialPenalties = program.Penalties{}
+		s.scripting.ClearPenalties()
 	}
 	s.setup.Settings = next
 }

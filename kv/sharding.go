@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"diskv/internal/quoted"
-	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
@@ -132,8 +131,6 @@ func (s *Store) Obstacles() (obstacles []string) {
 	}
 	return obstacles
 }
-
-const errFlushInScript = verdict.FlushInScript
 
 // OnAllKeys reports whether the command, or a part of the transaction, covers all keys of a group.
 func (p *Prepared) OnAllKeys() bool {

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/wire"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/setup"
 	"diskv/kv/internal/shortage"
@@ -23,7 +24,7 @@ type state struct {
 	setup     setup.Group
 	stall     stall
 	penalties program.Penalties // of logged scripts
-	scripts   scriptState
+	scripts   scripting.State
 	drain     shortage.DrainReserve
 	programs  *program.Set
 	origins   origin.Table
@@ -72,9 +73,9 @@ func init() {
 		},
 	}, {
 		kinds: []byte{image.Scripting}, since: release.ScriptState,
-		bytes: func(s *Store) int64 { return s.scripts.bytes() },
-		write: func(m *Image, w *image.Writer) { m.scripts.write(w) },
-		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.scripts.read(in, count) },
+		bytes: func(s *Store) int64 { return s.scripts.Bytes() },
+		write: func(m *Image, w *image.Writer) { m.scripts.Write(w) },
+		read:  func(r *restorer, in *wire.Reader, count uint32) { r.store.scripts.Read(in, count) },
 	}, {
 		kinds: []byte{image.DrainReserve}, since: release.DrainingWorkers,
 		write: func(m *Image, w *image.Writer) { m.drain.Write(w) },
@@ -89,7 +90,7 @@ func init() {
 		bytes: func(s *Store) int64 { return s.programs.Bytes() },
 		write: func(m *Image, w *image.Writer) { m.programs.Write(w) },
 		read: func(r *restorer, in *wire.Reader, count uint32) {
-			r.store.programs.ReadRecord(in, r.kind, count, &r.store.scripting.engine, r.records.Level)
+			r.store.programs.ReadRecord(in, r.kind, count, &r.store.scripting.Engine, r.records.Level)
 		},
 	}, {
 		kinds: []byte{image.Feed}, since: release.ReplicaFeed,

@@ -12,6 +12,7 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
+	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/search"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/setup"
@@ -65,14 +66,15 @@ type Store struct {
 	tracer    audit.Tracer
 	stats     stats
 	caches    caches
-	scripting scripting
+	scripting scripting.Scripts
 	plan      plan
 	queries   queryTerms
 	lowDisk   shortage.Disk
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
 
-	appliedInBatch int // the commands of the present batch so far
+	droppedLibraries []DroppedLibrary // by rises of the level, until somebody takes them
+	appliedInBatch   int              // the commands of the present batch so far
 
 	// Scratch memory, so that a command allocates only the data that it stores.
 	work      int64 // of all commands so far
@@ -111,10 +113,9 @@ func NewSharded(group shard.GroupID) *Store {
 
 func newStore(group shard.GroupID) *Store {
 	s := &Store{
-		state:     state{level: release.Initial, setup: setup.NewGroup(), programs: program.NewSet()},
-		space:     keyspace.NewSpace(),
-		sessions:  session.NewTable(),
-		scripting: scripting{commands: scriptCommands},
+		state:    state{level: release.Initial, setup: setup.NewGroup(), programs: program.NewSet()},
+		space:    keyspace.NewSpace(),
+		sessions: session.NewTable(),
 	}
 	s.space.Budget = &s.exec.Budget
 	s.feed = replication.NewFeed(&s.space)
@@ -125,7 +126,8 @@ func newStore(group shard.GroupID) *Store {
 	s.useValues(spill.New(&valuesHost{store: s}))
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed, &s.tracer})
 	s.indexes = search.NewSet((*storeEnv)(s))
-	s.caches.scans = cursor.NewScans(&s.scripts.cursors)
+	s.caches.scans = cursor.NewScans(&s.scripts.Cursors)
+	s.connectScripts()
 	return s
 }
 

@@ -56,11 +56,16 @@ var arrows = map[string][]string{
 		"shard", "internal/state",
 	},
 	"kv/internal/replication": {
-		"kv/internal/command", "kv/internal/effect", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request",
+		"kv/internal/command", "kv/internal/effect", "kv/internal/exec", "kv/internal/image", "kv/internal/keyspace", "kv/internal/program", "kv/internal/request",
 		"kv/internal/search", "kv/internal/types", "kv/internal/work", "shard", "internal/state",
 	},
+	"kv/internal/scripting": {
+		"kv/internal/audit", "kv/internal/command", "kv/internal/cursor", "kv/internal/exec", "kv/internal/image", "kv/internal/keyspace",
+		"kv/internal/program", "kv/internal/replication", "kv/internal/request", "kv/internal/setup", "kv/internal/sharding",
+		"kv/internal/shortage", "kv/internal/work", "shard", "internal/state",
+	},
 	"kv/internal/audit": {
-		"kv/internal/command", "kv/internal/deletions", "kv/internal/inspect", "kv/internal/keyspace", "kv/internal/program",
+		"kv/internal/command", "kv/internal/deletions", "kv/internal/exec", "kv/internal/inspect", "kv/internal/keyspace", "kv/internal/program",
 		"kv/internal/request", "kv/internal/search", "kv/internal/sharding", "kv/internal/work", "shard", "internal/state",
 	},
 	"kv/internal/export": {"kv/internal/command", "kv/internal/keyspace", "kv/internal/program", "kv/internal/replication", "kv/internal/types", "internal/redis"},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 	"diskv/shard"
 )
@@ -83,6 +84,15 @@ func (k *ClusterCheck) Misfits() (all []Misfit) {
 func (k *ClusterCheck) Cover(now time.Duration) time.Duration {
 	k.since = cmp.Or(k.since, now)
 	return now - k.since
+}
+
+// RecordCall counts a running call that a cluster would refuse. It takes that back if a dry run is dropped.
+func (k *ClusterCheck) RecordCall(c *command.Call, held *exec.Held, reason string, example func() [][]byte) {
+	kind := CallKind{Spec: c.Spec, Reason: reason}
+	k.Record(kind, c.Now+c.Env.WallOffset(), example)
+	if held.Holding() {
+		held.OnDrop(func() { k.TakeBack(kind) })
+	}
 }
 
 // TakeBack undoes the count of a call that will run again.

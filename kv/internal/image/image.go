@@ -39,7 +39,7 @@
 //	users     see [acl.Users.Append]
 //	settings  count times: name u32 + bytes, text of the value u32 + bytes
 //	penalties see program.Penalties; from format 4 on
-//	scripting see kv/script_state.go; from format 4 on
+//	scripting see kv/internal/scripting/state.go; from format 4 on
 //	source    see [upstream.State.Append]; from format 4 on
 //	switchover  see [switchover.State.Append]; from feature level 0.3 on
 //	staged    one record of the image of the copy, which has no source itself; from format 4 on

@@ -17,7 +17,7 @@ import (
 // runsAlone has the flags of a command that no transaction or script contains, so it needs no entry in the journal.
 const runsAlone = command.Write | command.NoData | command.Admin | command.NoScript | command.NoMulti
 
-// Commands are the commands of the feed and of the link.
+// Commands are the commands of the feed and of the link, and those whose messages enter the feed.
 var Commands = command.Group("server", []command.Entry{
 	{Name: "diskv.feed", Arity: 2, Flags: runsAlone, Run: renewFeed, Level: release.ReplicaFeed,
 		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the replication stream on; members send it"},
@@ -33,6 +33,13 @@ var Commands = command.Group("server", []command.Entry{
 	{Name: "diskv.switchover", Arity: 3, Flags: runsAlone | command.Secret,
 		Run: editSwitchover, Level: release.Switchover,
 		Syntax: "phase edit", Since: "0.3.0", Complexity: "O(1)", Summary: "Change the state of a move; DISKV.MIGRATE sends it"},
+
+	{Name: "publish", Arity: 3, Flags: command.PubSub | command.Loading | command.Stale | command.Fast, Run: publish,
+		Syntax: "channel message",
+		Group:  "pubsub", Since: "2.0.0", Complexity: "O(N+M) for N receivers and M patterns.", Summary: "Send a message to the subscribers of a channel"},
+	{Name: "spublish", Arity: 3, Flags: command.PubSub | command.Loading | command.Stale | command.Fast, Keys: command.OneKey("not_key"), Run: publish,
+		Syntax: "shardchannel message",
+		Group:  "pubsub", Since: "7.0.0", Complexity: "O(N) for N receivers.", Summary: "Send a message to the subscribers of a shard channel"},
 })
 
 // Env is what these commands need of [command.Call.Env].
@@ -43,6 +50,8 @@ type Env interface {
 	AddWork(work int64)
 	// ReviewWaiters makes all blocked clients try again.
 	ReviewWaiters()
+	// DiscardsReply reports whether the running script ignores the reply to its present command.
+	DiscardsReply() bool
 }
 
 func envOf(c *command.Call) Env { return c.Env.(Env) }

@@ -1,13 +1,12 @@
-package kv
+package scripting
 
 import (
-	"slices"
-
 	"diskv/internal/redis/verdict"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/exec"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 )
 
 // Applications call their reading scripts with EVALSHA, like all others, and a slot for each call would cost an fsync. So a
@@ -15,20 +14,14 @@ import (
 // and the member then submits the same command. Otherwise its reply is the one that a slot would have given.
 //
 // A trial ends like an overdrawn budget, which pcall cannot catch. A script could otherwise swallow the refusal, and report a
-// write that has never happened. The script then runs again, so the side effects of a trial wait for its success. script_chance.go
+// write that has never happened. The script then runs again, so the side effects of a trial wait for its success. chance.go
 // lists what that second run could see differently.
 
-// ObserveScripts makes the store report whether a run of EVAL, EVALSHA or FCALL has needed the log; nil ends that. It reports
-// logged runs, and trials that succeed. name is the first argument, and is valid only during the call.
-func (s *Store) ObserveScripts(observe func(name []byte, neededLog bool)) {
-	s.scripting.observe = observe
-}
-
 // needLog notes that the run needs the log, and ends it if it is a trial. It returns false in that case.
-func (h *scriptHost) needLog() (goesOn bool) {
-	s := storeOf(h.outer)
+func (h *host) needLog() (goesOn bool) {
+	s := h.scripts
 	if h.chance.drewInTrial && !h.neededLog {
-		s.scripting.reruns.addLoggedByChance(h.outer.Args[1])
+		s.reruns.addLoggedByChance(h.outer.Args[1])
 	}
 	h.neededLog = true
 	if h.outer.Mode.IsDry() {
@@ -38,15 +31,15 @@ func (h *scriptHost) needLog() (goesOn bool) {
 	return true
 }
 
-// screen looks at the next command of a script, which admit has judged. It returns false if that ends a trial.
+// checkTrial looks at the next command of a script, which admit has checked. It returns false if that ends a trial.
 // Logged runs make the same checks, so that the member knows whether the next trial will pay.
-func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn bool) {
-	if !h.screens || h.neededLog || a.Spec == nil {
+func (h *host) checkTrial(a *request.Admission, args [][]byte, refusal string) (goesOn bool) {
+	if !h.checksTrial || h.neededLog || a.Spec == nil {
 		return true
 	}
-	e := exec.Of(h.outer)
+	e := h.scripts.Exec
 	if h.outer.Mode == command.Rehearsal {
-		return h.screenToEnd(a, refusal)
+		return h.checkRehearsal(a, refusal)
 	}
 	refusedEarly := e.TakeRefusal(refusal)
 	switch {
@@ -63,8 +56,8 @@ func (h *scriptHost) screen(a *admission, args [][]byte, refusal string) (goesOn
 	return true
 }
 
-// screenToEnd is screen for a run whose reply nobody gets. It ends only before a write that it cannot roll back, or a count of subscribers.
-func (h *scriptHost) screenToEnd(a *admission, refusal string) (goesOn bool) {
+// checkRehearsal is checkTrial for a run whose reply nobody gets. It ends only before a write that it cannot roll back, or a count of subscribers.
+func (h *host) checkRehearsal(a *request.Admission, refusal string) (goesOn bool) {
 	lasts := a.Write && !exec.RollsBack(a.Spec)
 	countsSubscribers := a.Spec.Flags&command.ByLog != 0 && a.Spec.Name != "time"
 	if refusal == "" && (lasts || countsSubscribers) {
@@ -73,24 +66,14 @@ func (h *scriptHost) screenToEnd(a *admission, refusal string) (goesOn bool) {
 	return true
 }
 
-func specsOf(names ...string) map[*Spec]bool {
-	specs := make(map[*Spec]bool)
-	for _, s := range keyCommands {
-		if slices.Contains(names, s.Name) {
-			specs[s] = true
-		}
-	}
-	return specs
-}
-
 // mayRunDry reports whether a write of the script may run in a dry run, which ends if it changes anything.
-func (h *scriptHost) mayRunDry(spec *Spec, args [][]byte) bool {
+func (h *host) mayRunDry(spec *command.Spec, args [][]byte) bool {
 	return h.outer.TriesOnLowDisk() && exec.ChangesOnlyKeys(spec) || exec.IsOftenIdle(&h.inner, spec, args)
 }
 
-// screenOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
-func (h *scriptHost) screenOutcome(a *admission, reply []byte, changed bool) {
-	if !h.screens || !a.Write || !h.outer.Logged || h.neededLog {
+// checkOutcome looks at the outcome of a logged command of a script, to learn whether a trial would have answered it.
+func (h *host) checkOutcome(a *request.Admission, reply []byte, changed bool) {
+	if !h.checksTrial || !a.Write || !h.outer.Logged || h.neededLog {
 		return
 	}
 	if exec.EndsOwnTrial(a.Spec) {
@@ -101,19 +84,19 @@ func (h *scriptHost) screenOutcome(a *admission, reply []byte, changed bool) {
 	}
 }
 
-// endScreening makes the last checks of a run that has begun after some work of its command, and tells the observer.
-func (h *scriptHost) endScreening(workBefore int) {
-	c, s := h.outer, storeOf(h.outer)
-	if !h.screens || c.Budget.Missing() != nil || c.Mode == command.Rehearsal {
+// endChecks makes the last checks of a run that has begun after some work of its command, and tells the observer.
+func (h *host) endChecks(workBefore int) {
+	c, s := h.outer, h.scripts
+	if !h.checksTrial || c.Budget.Missing() != nil || c.Mode == command.Rehearsal {
 		return
 	}
 	// Only the log brings an event, such as keymiss, to the subscribers of all members.
-	hasEffects := s.exec.Publisher.HasPending() || c.Mode.IsDry() && s.space.Journal.Len() > 0
+	hasEffects := s.Exec.Publisher.HasPending() || c.Mode.IsDry() && c.Space.Journal.Len() > 0
 	if hasEffects || exec.LacksReply(c.Budget) || c.Budget.Used()-workBefore > program.TrialWork(c) {
 		h.needLog()
 	}
-	onlyRefuses := s.exec.OnlyRefuses()
-	if observe := s.scripting.observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !onlyRefuses) {
+	onlyRefuses := s.Exec.OnlyRefuses()
+	if observe := s.Observe; observe != nil && (c.Logged || !h.neededLog && !c.MustRetry && !onlyRefuses) {
 		observe(c.Args[1], h.neededLog)
 	}
 }

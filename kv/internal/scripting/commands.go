@@ -1,27 +1,32 @@
-package kv
+package scripting
 
 import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 )
 
-// scriptCommands are the commands that scripts can name. Outside scripts the server
-// answers the additional ones itself.
-var scriptCommands = commands.With(
-	&Spec{Name: "debug", Arity: -2, Subcommands: []*Spec{command.WithRun(Spec{Name: "protocol", Arity: 3, Flags: Admin}, debugProtocol)}},
-	command.WithRun(Spec{Name: "echo", Arity: 2, Flags: Fast | InConnection}, ping),
-	command.WithRun(Spec{Name: "ping", Arity: -1, Flags: Fast | InConnection}, ping),
-	command.WithRun(Spec{Name: "time", Arity: 1, Flags: Fast | command.ByLog}, logDate),
-	command.New(command.Entry{Name: "wait", Arity: 3, Flags: InConnection, Run: waitInScript, Level: release.ValkeyScripting,
-		Group: "generic", Since: "3.0.0", Complexity: "O(1)"}),
-	command.New(command.Entry{Name: "waitaof", Arity: 4, Flags: InConnection, Run: waitInScript, Level: release.ValkeyScripting,
-		Group: "generic", Since: "7.2.0", Complexity: "O(1)"}),
-).With(scriptProbes...)
+// Callable returns the commands that scripts can name, given those of a store.
+func Callable(commands *request.Table) *request.Table {
+	return commands.With(ownForms...).With(scriptProbes...)
+}
 
-// serverCommands are the commands of Redis that concern one connection or one member, so that no
+// ownForms are the commands that the server answers itself outside scripts.
+var ownForms = []*command.Spec{
+	{Name: "debug", Arity: -2, Subcommands: []*command.Spec{command.WithRun(command.Spec{Name: "protocol", Arity: 3, Flags: command.Admin}, debugProtocol)}},
+	command.WithRun(command.Spec{Name: "echo", Arity: 2, Flags: command.Fast | command.InConnection}, ping),
+	command.WithRun(command.Spec{Name: "ping", Arity: -1, Flags: command.Fast | command.InConnection}, ping),
+	command.WithRun(command.Spec{Name: "time", Arity: 1, Flags: command.Fast | command.ByLog}, logDate),
+	command.New(command.Entry{Name: "wait", Arity: 3, Flags: command.InConnection, Run: waitInScript, Level: release.ValkeyScripting,
+		Group: "generic", Since: "3.0.0", Complexity: "O(1)"}),
+	command.New(command.Entry{Name: "waitaof", Arity: 4, Flags: command.InConnection, Run: waitInScript, Level: release.ValkeyScripting,
+		Group: "generic", Since: "7.2.0", Complexity: "O(1)"}),
+}
+
+// ServerCommands are the commands of Redis that concern one connection or one member, so that no
 // script may call them, except in the forms of [scriptProbes]. The list belongs to the log format.
-var serverCommands = []string{
+var ServerCommands = []string{
 	"acl", "auth", "bgrewriteaof", "bgsave", "client", "cluster", "command", "commandlog", "config", "discard", "exec",
 	"failover", "hello", "info", "lastsave", "latency", "migrate", "module", "monitor", "multi", "psubscribe", "psync",
 	"pubsub", "punsubscribe", "quit", "replconf", "replicaof", "reset", "role", "save", "shutdown", "slaveof", "slowlog",

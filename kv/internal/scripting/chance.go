@@ -1,4 +1,4 @@
-package kv
+package scripting
 
 import (
 	"errors"
@@ -7,7 +7,6 @@ import (
 	"diskv/internal/redis/script"
 	"diskv/internal/state/cold"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 )
 
@@ -71,52 +70,53 @@ func (r *reruns) addUnused(args [][]byte, source rand.PCG) {
 	r.unused[checksumOf(args...)] = source
 }
 
-// scriptChance is the part of a [scriptHost] that concerns chance.
-type scriptChance struct {
+// chance is the part of a [host] that concerns chance.
+type chance struct {
 	first, source rand.PCG // of all random numbers in a query: at its start, and now
 	drew          bool     // the script has used them
 	drewInTrial   bool     // that has not ended its trial, or would not have
 }
 
 // beginChance gives the run its random numbers, and returns the seed of math.random.
-func (h *scriptHost) beginChance() (seed int32) {
+func (h *host) beginChance() (seed int32) {
 	c, found := h.outer, false
 	if !c.Logged {
-		h.chance.first, found = storeOf(c).scripting.reruns.takeUnused(c.Args)
+		h.chance.first, found = h.scripts.reruns.takeUnused(c.Args)
 	}
 	if !found {
-		h.chance.first = exec.Of(c).NextSource(c)
+		h.chance.first = h.scripts.Exec.NextSource(c)
 	}
 	h.chance.source = h.chance.first
 	return int32(h.chance.source.Uint64() >> 33)
 }
 
 // endChance leaves the random numbers of a query that will run again to its next run.
-func (h *scriptHost) endChance() {
+func (h *host) endChance() {
 	c := h.outer
 	if h.chance.drew && !c.Logged && (c.MustRetry || errors.Is(c.Budget.Missing(), cold.ErrLater)) {
-		storeOf(c).scripting.reruns.addUnused(c.Args, h.chance.first)
+		h.scripts.reruns.addUnused(c.Args, h.chance.first)
 	}
 }
 
 // Draws implements [script.Host].
-func (h *scriptHost) Draws() {
+func (h *host) Draws() {
 	h.chance.drew = true
 	switch {
-	case !h.screens || h.neededLog:
+	case !h.checksTrial || h.neededLog:
 	case h.outer.Mode == command.Rehearsal: // it gives no reply but a refusal, so the chances of the others stay in proportion
-	case h.flags&script.NoWrites == 0 || storeOf(h.outer).scripting.reruns.mayLogByChance(h.outer.Args[1]):
+	case h.flags&script.NoWrites == 0 || h.scripts.reruns.mayLogByChance(h.outer.Args[1]):
 		h.needLog()
 	default:
 		h.chance.drewInTrial = true
 	}
 }
 
-// drawFor returns the random numbers for a command of the script.
-func (h *scriptHost) drawFor(c *command.Call) rand.PCG {
+// Draw takes the random numbers for a command of the running script.
+func (s *Scripts) Draw(c *command.Call) rand.PCG {
+	h := &s.host
 	h.Draws()
 	if c.Logged {
-		return exec.Of(c).NextSource(c)
+		return h.scripts.Exec.NextSource(c)
 	}
 	high := h.chance.source.Uint64()
 	return *rand.NewPCG(high, h.chance.source.Uint64())

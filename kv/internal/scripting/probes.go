@@ -1,4 +1,4 @@
-package kv
+package scripting
 
 import (
 	"fmt"
@@ -16,11 +16,11 @@ import (
 // Scripts ask INFO for the version or the role before they choose their commands, and PUBSUB NUMSUB whether
 // a message is worth building. The replies of a member would differ, and so would the runs. These forms answer from the state
 // and from the stamps of the command alone. Their replies belong to the log format.
-var scriptProbes = []*Spec{
-	command.New(command.Entry{Name: "info", Arity: -1, Flags: InDangerous, Run: infoInScript, Level: release.ScriptProbes,
+var scriptProbes = []*command.Spec{
+	command.New(command.Entry{Name: "info", Arity: -1, Flags: command.InDangerous, Run: infoInScript, Level: release.ScriptProbes,
 		Group: "server", Since: "1.0.0", Complexity: "O(1)"}),
 	command.New(command.Entry{Name: "pubsub", Arity: -2,
-		Subcommands: []*Spec{
+		Subcommands: []*command.Spec{
 			command.New(command.Entry{Name: "numsub", Arity: -2, Flags: command.ByLog, Run: subscribersOf(audience.Channel), Level: release.ScriptProbes,
 				Group: "subscribers", Since: "2.8.0", Complexity: "O(N)"}),
 			command.New(command.Entry{Name: "shardnumsub", Arity: -2, Flags: command.ByLog, Run: subscribersOf(audience.ShardChannel), Level: release.ScriptProbes,
@@ -34,12 +34,12 @@ func infoInScript(c *command.Call) {
 	if !c.Spend(2 * work.Key) {
 		return
 	}
-	s, mode, sharded := storeOf(c), "standalone", 0
+	s, mode, sharded := of(c), "standalone", 0
 	if c.Env.Sharded() {
 		mode, sharded = "cluster", 1
 	}
 	role := "master"
-	if refusesWrites(c) {
+	if s.refusesWrites(c) {
 		role = "slave"
 	}
 	var text []byte
@@ -57,14 +57,18 @@ func infoInScript(c *command.Call) {
 		return wanted
 	}
 	c.Spend(work.Key * (len(c.Args) - 1))
-	section("Server", "redis_version:%v\r\nserver_name:diskv\r\nredis_mode:%s\r\nserver_mode:%[2]s\r\n", s.RedisVersion(), mode)
-	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", s.Memory(), s.capacity(), setup.PolicyName(s.setup.Settings.Policy))
+	section("Server", "redis_version:%v\r\nserver_name:diskv\r\nredis_mode:%s\r\nserver_mode:%[2]s\r\n", c.Settings.RedisVersion, mode)
+	section("Memory", "used_memory:%d\r\nmaxmemory:%d\r\nmaxmemory_policy:%s\r\n", c.Env.Memory(), s.Store.Capacity(), setup.PolicyName(c.Settings.Policy))
 	section("Replication", "role:%s\r\n", role)
 	section("Cluster", "cluster_enabled:%d\r\n", sharded)
 	if section("Keyspace", "") {
-		for _, db := range s.Databases() {
+		for number := range c.Space.DBs {
+			db := &c.Space.DBs[number]
+			if db.Keys == 0 {
+				continue
+			}
 			c.Spend(work.Visit)
-			text = fmt.Appendf(text, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", db.Number, db.Keys, db.Expires)
+			text = fmt.Appendf(text, "db%d:keys=%d,expires=%d,avg_ttl=0\r\n", number, db.Keys, db.Expires)
 		}
 	}
 	c.Bytes(text)

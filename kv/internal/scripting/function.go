@@ -1,4 +1,4 @@
-package kv
+package scripting
 
 import (
 	"cmp"
@@ -16,15 +16,15 @@ import (
 
 // functionSubcommands are the subcommands of FUNCTION.
 var functionSubcommands = command.Group("scripting", []command.Entry{
-	{Name: "delete", Arity: 3, Flags: Write | NoScript | command.StoredPrograms, Run: functionDelete,
+	{Name: "delete", Arity: 3, Flags: command.Write | command.NoScript | command.StoredPrograms, Run: functionDelete,
 		Syntax: "library-name", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(N) where N is the number of its functions.", Summary: "Remove a library"},
-	{Name: "dump", Arity: 2, Flags: ReadOnly | NoScript | command.StoredPrograms, Run: functionDump, Reply: command.ManyValues,
+	{Name: "dump", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionDump, Reply: command.ManyValues,
 		Since: "7.0.0", Complexity: "O(N) where N is the length of all libraries.", Summary: "Return all libraries for FUNCTION RESTORE"},
-	{Name: "flush", Arity: -2, Flags: Write | NoScript | command.StoredPrograms, Run: functionFlush,
+	{Name: "flush", Arity: -2, Flags: command.Write | command.NoScript | command.StoredPrograms, Run: functionFlush,
 		Syntax: "[ASYNC|SYNC]", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(1)", Summary: "Remove all libraries of the group"},
-	{Name: "help", Arity: 2, Flags: ReadOnly | Loading | Stale,
+	{Name: "help", Arity: 2, Flags: command.ReadOnly | command.Loading | command.Stale,
 		Run: command.Help("FUNCTION",
 			"DELETE <library>", "    Remove a library.",
 			"DUMP", "    Return all libraries for FUNCTION RESTORE.",
@@ -35,18 +35,18 @@ var functionSubcommands = command.Group("scripting", []command.Entry{
 			"RESTORE <dump> [APPEND|FLUSH|REPLACE]", "    Store the libraries of a dump.",
 			"STATS", "    Count libraries and functions."),
 		Since: "7.0.0", Complexity: "O(1)", Summary: "Show the subcommands"},
-	{Name: "kill", Arity: 2, Flags: ReadOnly | NoScript, Run: kill,
+	{Name: "kill", Arity: 2, Flags: command.ReadOnly | command.NoScript, Run: kill,
 		Tips: "request_policy:all_shards response_policy:one_succeeded", Since: "7.0.0", Complexity: "O(1)", Summary: "Answer that no function is running"},
-	{Name: "list", Arity: -2, Flags: ReadOnly | NoScript | command.StoredPrograms, Run: functionList, Reply: command.ManyValues,
+	{Name: "list", Arity: -2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionList, Reply: command.ManyValues,
 		Syntax: "[LIBRARYNAME:library-name-pattern] [WITHCODE]", Tips: "nondeterministic_output_order",
 		Since: "7.0.0", Complexity: "O(N) where N is the number of functions.", Summary: "Describe libraries and their functions"},
-	{Name: "load", Arity: -3, Flags: Write | DenyOOM | NoScript | command.StoredPrograms, Run: functionLoad,
+	{Name: "load", Arity: -3, Flags: command.Write | command.DenyOOM | command.NoScript | command.StoredPrograms, Run: functionLoad,
 		Syntax: "[REPLACE] function-code", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(N) where N is the length of the library.", Summary: "Store a library for FCALL"},
-	{Name: "restore", Arity: -3, Flags: Write | DenyOOM | NoScript | command.StoredPrograms, Run: functionRestore,
+	{Name: "restore", Arity: -3, Flags: command.Write | command.DenyOOM | command.NoScript | command.StoredPrograms, Run: functionRestore,
 		Syntax: "serialized-value [FLUSH|APPEND|REPLACE]", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(N) where N is the length of the dump.", Summary: "Store the libraries of a dump"},
-	{Name: "stats", Arity: 2, Flags: ReadOnly | NoScript | command.StoredPrograms, Run: functionStats,
+	{Name: "stats", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionStats,
 		Tips:  "request_policy:all_shards response_policy:special nondeterministic_output",
 		Since: "7.0.0", Complexity: "O(1)", Summary: "Count libraries and functions"},
 })
@@ -56,14 +56,14 @@ func fcall(c *command.Call) {
 	if !countsKeys(c, "ERR Bad number of keys provided") || c.Checking() {
 		return
 	}
-	name := lowerName(c.Args[1])
-	f := storeOf(c).programs.Function(name)
+	s, name := of(c), lowerName(c.Args[1])
+	f := s.programs().Function(name)
 	if f == nil {
 		c.Fail("ERR Function not found")
 		return
 	}
-	defer limitScript(c, name).End()
-	runProgram(c, f.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.Out, f, r) })
+	defer s.limitScript(c, name).End()
+	s.runProgram(c, f.Flags, func(e *script.Engine, r script.Run) ([]byte, error) { return e.Call(c.Out, f, r) })
 }
 
 // functionLoad implements FUNCTION LOAD [REPLACE] source.
@@ -78,7 +78,7 @@ func functionLoad(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	defer limitScript(c, script.Digest(source, c.Budget.Pass)).End()
+	defer of(c).limitScript(c, script.Digest(source, c.Budget.Pass)).End()
 	l := loadLibrary(c, source)
 	if l == nil {
 		return
@@ -96,7 +96,8 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 		return nil
 	}
 	defer c.Budget.Restore(c.Budget.LimitTo(program.Heaviest)) // a heavier library could not be stored
-	l, err := storeOf(c).scripting.engine.At(c.Level).Load(string(source), &scriptHost{outer: c}, c.Budget, program.Rules(c.Level))
+	s := of(c)
+	l, err := s.Engine.At(c.Level).Load(string(source), &host{scripts: s, outer: c}, c.Budget, program.Rules(c.Level))
 	switch {
 	case c.Budget.Overdrawn():
 		c.Budget.Abandon(cmp.Or(c.Budget.Refusal, errLoadTimeout))
@@ -138,7 +139,7 @@ func functionStats(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	counts := storeOf(c).programs.Counts()
+	counts := of(c).programs().Counts()
 	c.Out = resp.AppendMap(c.Out, 2)
 	c.Out = resp.AppendNull(resp.AppendBulkString(c.Out, "running_script"))
 	c.Out = resp.AppendMap(resp.AppendBulkString(c.Out, "engines"), 1)
@@ -169,7 +170,7 @@ func functionList(c *command.Call) {
 		return
 	}
 	var found []*script.Library
-	for l := range storeOf(c).programs.Libraries {
+	for l := range of(c).programs().Libraries {
 		if !filtered || g.Match([]byte(lowerName([]byte(l.Name)))) {
 			found = append(found, l)
 		}
@@ -232,7 +233,7 @@ func functionRestore(c *command.Call) {
 	if !ok || c.Checking() || !c.Spend(work.Visit*len(sources)) {
 		return
 	}
-	defer limitScript(c, script.Digest(c.Args[2], c.Budget.Pass)).End()
+	defer of(c).limitScript(c, script.Digest(c.Args[2], c.Budget.Pass)).End()
 	libraries := make([]*script.Library, len(sources))
 	for i, source := range sources {
 		libraries[i] = loadLibrary(c, source)
@@ -250,13 +251,13 @@ func functionDump(c *command.Call) {
 	if c.Checking() {
 		return
 	}
-	p := storeOf(c).programs
+	p := of(c).programs()
 	switch {
 	case !c.Spend(4 * int(p.LibraryBytes())):
 	case c.Has(release.RedisFunctionDumps):
-		c.Bytes(rdb.EncodeLibraries(librarySources(p)))
+		c.Bytes(rdb.EncodeLibraries(LibrarySources(p)))
 	default:
-		c.Bytes(program.FirstDump(librarySources(p)))
+		c.Bytes(program.FirstDump(LibrarySources(p)))
 	}
 }
 
