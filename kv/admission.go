@@ -13,14 +13,11 @@ import (
 // A command passes two checks before it runs, whether it comes alone, in a transaction or from a
 // script. [request.Admission.Admit] needs only the arguments. [shortage.Check] depends on the state.
 
-// admission is an admitted command with what belongs to one execution of it.
-type admission struct{ exec.Request }
-
 // admit is [request.Admission.Admit] with the feature level, and with the rules of a sharded
 // group: one database, and one shard for all keys. The result is valid until the next call.
-func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
+func (s *Store) admit(cmd *Command) (a *exec.Request, refusal string) {
 	a = &s.admitted
-	*a = admission{AtFirst: !s.has(release.RelaxedArity), ShortKeys: !s.has(release.LongKeyArguments)}
+	*a = exec.Request{AtFirst: !s.has(release.RelaxedArity), ShortKeys: !s.has(release.LongKeyArguments)}
 	if cmd.DB != 0 && s.Sharded() {
 		return a, command.ErrSelectSharded
 	}
@@ -28,18 +25,18 @@ func (s *Store) admit(cmd *Command) (a *admission, refusal string) {
 	switch {
 	case refusal != "":
 	case a.Crossed && s.Sharded():
-		*a, refusal = admission{}, command.ErrCrossSlot
+		*a, refusal = exec.Request{}, command.ErrCrossSlot
 	case a.Transaction != nil && len(a.Transaction.Watched) > MaxWatched && !s.has(release.UnboundedArguments):
-		*a, refusal = admission{}, request.ErrTooManyWatched
+		*a, refusal = exec.Request{}, request.ErrTooManyWatched
 	case !s.has(a.Level()):
 		refusal = release.TooNew(strings.ToUpper(a.Spec.Name), a.Level(), s.level)
-		*a = admission{}
+		*a = exec.Request{}
 	}
 	return a, refusal
 }
 
 // checkShortage decides whether a command must not run now, outside scripts.
-func (s *Store) checkShortage(cmd *Command, a *admission) shortage.Verdict {
+func (s *Store) checkShortage(cmd *Command, a *exec.Request) shortage.Verdict {
 	facts := shortage.Facts{
 		ReadOnly:    s.replicaOf.ReadOnly(),
 		LowDisk:     cmd.LowDisk,
@@ -57,7 +54,7 @@ func (s *Store) checkShortage(cmd *Command, a *admission) shortage.Verdict {
 }
 
 // refuseOrDefer returns the error for a command that must not run now, or "". It notes one that must wait for the end of the command.
-func (s *Store) refuseOrDefer(cmd *Command, a *admission) string {
+func (s *Store) refuseOrDefer(cmd *Command, a *exec.Request) string {
 	verdict := s.checkShortage(cmd, a)
 	a.IfCreated = verdict.Deferred
 	return verdict.Refusal

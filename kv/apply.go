@@ -184,7 +184,7 @@ func (s *Store) applyCommand(dst []byte, cmd *Command) []byte {
 
 // admitToPipeline records a command in its pipeline. It appends a reply instead if the command must run elsewhere or later.
 // That precedes the checks of its session, so that the session records nothing.
-func (s *Store) admitToPipeline(dst []byte, cmd *Command, a *admission) (_ []byte, admitted bool) {
+func (s *Store) admitToPipeline(dst []byte, cmd *Command, a *exec.Request) (_ []byte, admitted bool) {
 	replies := &s.pipeline.replies
 	served := !a.Keyed || s.shards.Serves(a.Shard)
 	if s.has(release.OrderedPipelines) {
@@ -208,7 +208,7 @@ func (s *Store) admitToPipeline(dst []byte, cmd *Command, a *admission) (_ []byt
 }
 
 // execute checks and runs an admitted command. refusal is that of its admission. executed is false if a refusal came first.
-func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) (reply []byte, executed bool) {
+func (s *Store) execute(dst []byte, cmd *Command, a *exec.Request, refusal string) (reply []byte, executed bool) {
 	mayGrow := a.Grows || a.MayGrow
 	if mayGrow {
 		s.evictAtLimit()
@@ -239,7 +239,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *admission, refusal string) 
 }
 
 // check returns the error for an admitted command that must not run now, or "".
-func (s *Store) check(cmd *Command, a *admission) (refusal string) {
+func (s *Store) check(cmd *Command, a *exec.Request) (refusal string) {
 	switch {
 	case !command.Runs(a.Spec) && a.Transaction == nil:
 		return command.ErrNested
@@ -254,8 +254,8 @@ func (s *Store) check(cmd *Command, a *admission) (refusal string) {
 }
 
 // runLogged executes a command that has passed its checks, and commits or discards it.
-func (s *Store) runLogged(dst []byte, cmd *Command, a *admission) []byte {
-	out := s.exec.Execute(exec.Way{Mode: command.InLog, Now: s.now()}, dst, cmd, &a.Request)
+func (s *Store) runLogged(dst []byte, cmd *Command, a *exec.Request) []byte {
+	out := s.exec.Execute(exec.Way{Mode: command.InLog, Now: s.now()}, dst, cmd, a)
 	switch out.Result {
 	case exec.Done:
 		s.watchDeletions(cmd, &a.Admission)

@@ -8,6 +8,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/deletions"
 	"diskv/kv/internal/eviction"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 	"diskv/shard"
 )
@@ -129,7 +130,7 @@ func (s *Store) traceFacts() audit.TraceFacts {
 }
 
 // traceCommand reports the changes of a command before their commit.
-func (s *Store) traceCommand(a *admission) {
+func (s *Store) traceCommand(a *exec.Request) {
 	cmd, _ := s.exec.Running()
 	switch {
 	case a == nil || !s.tracer.On():

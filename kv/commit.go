@@ -1,10 +1,13 @@
 package kv
 
-import "diskv/kv/internal/work"
+import (
+	"diskv/kv/internal/exec"
+	"diskv/kv/internal/work"
+)
 
 // commit ends the changes in the journal, and reports them. a is the command that has made them, or nil for the removal of
 // expired, evicted or dropped keys. It may pause, because a command can change millions of keys.
-func (s *Store) commit(a *admission) {
+func (s *Store) commit(a *exec.Request) {
 	journal := &s.space.Journal
 	s.stats.unsaved += int64(journal.Changes)
 	s.stats.expiredKeys += int64(journal.ExpiredKeys)

@@ -11,12 +11,12 @@ import (
 var examiningAllowance = exec.Allowance{Work: 4 * readAllowance, Memory: attemptMemory}
 
 // mayBeTried reports whether a write may come as a query.
-func (s *Store) mayBeTried(cmd *Command, a *admission) bool {
+func (s *Store) mayBeTried(cmd *Command, a *exec.Request) bool {
 	return a.Spec.RunsScript() || a.Spec.IsOftenIdle(cmd.Args) || cmd.LowDisk || s.queries.mayRefuse
 }
 
 // try runs the decoded write as a trial, at a time in ns. It appends no reply if the write needs the log, or must be retried.
-func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bool) {
+func (s *Store) try(dst []byte, now int64, a *exec.Request) (reply []byte, retry bool) {
 	way := s.wayAt(command.Trial, now)
 	if s.queries.mayRefuse {
 		return s.tryForRefusal(way, dst, a)
@@ -25,7 +25,7 @@ func (s *Store) try(dst []byte, now int64, a *admission) (reply []byte, retry bo
 }
 
 // runTrial is [Store.try] with its way.
-func (s *Store) runTrial(way exec.Way, dst []byte, a *admission) (reply []byte, retry bool) {
+func (s *Store) runTrial(way exec.Way, dst []byte, a *exec.Request) (reply []byte, retry bool) {
 	out := s.runDry(way, dst, a)
 	if postponed := s.values.Postponed(); postponed || out.NeedsLog || out.MustRetry {
 		s.exec.Drop()
@@ -39,7 +39,7 @@ func (s *Store) runTrial(way exec.Way, dst []byte, a *admission) (reply []byte, 
 }
 
 // effectOfDryRun runs the decoded write as a probe or a rehearsal, at a time in ns. Call it inside [Store.examineWrite].
-func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *admission) exec.Effect {
+func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *exec.Request) exec.Effect {
 	way := s.wayAt(mode, now)
 	way.Allowance = examiningAllowance
 	way.NowIsBound = way.NowIsBound && mode != command.Rehearsal
@@ -51,7 +51,7 @@ func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *admission) exec.
 }
 
 // runDry runs the decoded write outside the log. The caller must release or drop its side effects.
-func (s *Store) runDry(way exec.Way, dst []byte, a *admission) exec.Outcome {
+func (s *Store) runDry(way exec.Way, dst []byte, a *exec.Request) exec.Outcome {
 	effects := s.space.Effects
 	a.Refusal = s.refuseOrDefer(&s.decoded, a)
 	s.exec.Hold()

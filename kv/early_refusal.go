@@ -35,7 +35,7 @@ func (s *Store) staysFull(nextLimit int64) bool {
 }
 
 // tryForRefusal is [Store.try] after [Store.AllowRefusals].
-func (s *Store) tryForRefusal(way exec.Way, dst []byte, a *admission) (reply []byte, retry bool) {
+func (s *Store) tryForRefusal(way exec.Way, dst []byte, a *exec.Request) (reply []byte, retry bool) {
 	switch {
 	case s.isRepeated(&s.decoded):
 		return dst, false

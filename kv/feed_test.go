@@ -305,6 +305,8 @@ func TestTheFeedEnds(t *testing.T) {
 		"at a command with too many effects": func(m *machine) {
 			m.store.LimitWorkingMemory(32 << 20)
 			require.Equal(t, ":1\r\n", m.do(`EVAL "local v = ('x'):rep(2^20) for i = 1, 65 do redis.call('set', 'k', v) end return 1" 0`))
+			next := kv.Command{Args: args(t, "SET k small")}
+			require.Equal(t, "+OK\r\n", string(m.store.Apply(nil, next.Append(nil))), "the slot goes on")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 
 // RequireInvariants checks the invariants in the comment of Store.
 func RequireInvariants(t *testing.T, s *Store) {
+	t.Helper()
 	if s.plan.current {
 		states := s.rareStates()
 		states.viewed = states.viewed || s.plan.states.viewed // a view may end at any time
@@ -27,7 +28,6 @@ func RequireInvariants(t *testing.T, s *Store) {
 		require.Same(t, s.setup.Users, s.exec.Plan.Users)
 		require.Equal(t, s.timeLimit(), s.exec.Plan.TimeLimit)
 	}
-	t.Helper()
 	bytes, keys, expires, due := int64(0), 0, 0, int64(math.MaxInt64)
 	require.True(t, keyspace.NoContent.Keys == 0 && keyspace.NoContent.Shards == keyspace.ShardArray{} && *keyspace.NoRemovals == keyspace.Removals{})
 	for i := range s.space.DBs {

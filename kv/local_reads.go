@@ -5,6 +5,7 @@ import (
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/eviction"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/search"
 )
 
@@ -61,7 +62,7 @@ func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named b
 	case !command.IsTransaction(r.Spec):
 		return visitKeys(r.Spec, cmd.Args, visit)
 	}
-	var a admission
+	var a exec.Request
 	if a.AdmitAs(commands, r.Spec, cmd.Args, nil) != "" {
 		return false
 	}

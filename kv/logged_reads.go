@@ -27,7 +27,7 @@ import (
 const keptForReads = 2
 
 // limitOfRead returns the limit of a command that its pipeline has admitted.
-func (s *Store) limitOfRead(cmd *Command, a *admission) exec.ReadLimit {
+func (s *Store) limitOfRead(cmd *Command, a *exec.Request) exec.ReadLimit {
 	switch {
 	case a.Write || !cmd.OpensCount && !cmd.Counted || !s.has(release.BoundedLoggedReads):
 		return exec.ReadLimit{}

@@ -21,7 +21,7 @@ import (
 // LongRead is a read on an immutable view of the store. It has no limit on work, and yields its
 // reply in parts. Any goroutine may use it while the store goes on, but only one at a time.
 type LongRead struct {
-	of     admission
+	of     exec.Request
 	call   command.Call
 	budget work.Budget
 	env    viewEnv
@@ -53,7 +53,7 @@ const (
 )
 
 // beginRead moves the decoded read to a view. c is the call of its attempt.
-func (s *Store) beginRead(c command.Call, a admission) *LongRead {
+func (s *Store) beginRead(c command.Call, a exec.Request) *LongRead {
 	databases := len(s.Databases())
 	r := &LongRead{of: a, call: c, db: s.decoded.DB, budget: work.Of(unlimitedWork), env: s.newViewEnv()}
 	r.pin = s.caches.pins.add(&s.space, s.Memory()-s.space.Spillable.Cold, databases)

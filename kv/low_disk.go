@@ -43,12 +43,12 @@ func (s *Store) EndLowDisk() { s.lowDisk.EndLow() }
 // RefuseOnLowDisk returns the error for an encoded write that must stay out of the log while a disk is low, or "". It leaves the state alone,
 // and never pauses. now is the log time in ns. No other command may be under way.
 func (s *Store) RefuseOnLowDisk(encoded []byte, now int64, space LogSpace) (refusal string) {
-	s.examineWrite(encoded, func(cmd *Command, a *admission) { refusal = s.refuseOnLowDisk(encoded, cmd, a, now, space) })
+	s.examineWrite(encoded, func(cmd *Command, a *exec.Request) { refusal = s.refuseOnLowDisk(encoded, cmd, a, now, space) })
 	return refusal
 }
 
 // examineWrite decodes a write outside the log, and calls examine if it would run. That cannot pause, or wait for a value on disk.
-func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission)) {
+func (s *Store) examineWrite(encoded []byte, examine func(*Command, *exec.Request)) {
 	outer := s.values.Begin(spill.Outside)
 	defer s.values.Resume(outer)
 	pausing := s.exec.Pausing.Pause
@@ -65,7 +65,7 @@ func (s *Store) examineWrite(encoded []byte, examine func(*Command, *admission))
 	}
 }
 
-func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now int64, space LogSpace) string {
+func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *exec.Request, now int64, space LogSpace) string {
 	size := int64(len(encoded))
 	w := shortage.Write{
 		Admission: &a.Admission, Args: cmd.Args, Size: size, Rewrites: space.NoRewrites && s.mayRewrite(encoded, a),
@@ -89,7 +89,7 @@ func (s *Store) refuseOnLowDisk(encoded []byte, cmd *Command, a *admission, now 
 }
 
 // refuseGrowth returns the error for the decoded write that needs more space, or "" if it may find its group or consumer present.
-func (s *Store) refuseGrowth(now int64, a *admission) string {
+func (s *Store) refuseGrowth(now int64, a *exec.Request) string {
 	if !shortage.MayFindPresent(s.level, a.Spec) {
 		return verdict.LowDisk
 	}
@@ -100,7 +100,7 @@ func (s *Store) refuseGrowth(now int64, a *admission) string {
 }
 
 // refuseScripts runs the decoded call or transaction dry to its end, and returns its error or "".
-func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
+func (s *Store) refuseScripts(now int64, a *exec.Request, size int64) string {
 	effect := exec.Unknown
 	if !s.replicaOf.Withholds(&a.Admission) && exec.MayRehearse(&a.Admission) {
 		effect = s.effectOfDryRun(command.Rehearsal, now, a)
@@ -118,7 +118,7 @@ func (s *Store) refuseScripts(now int64, a *admission, size int64) string {
 
 // mayRewrite reports whether a write may change a value that is on disk. A script need not declare its keys, so it counts once the
 // changed values have filled their memory.
-func (s *Store) mayRewrite(encoded []byte, a *admission) bool {
+func (s *Store) mayRewrite(encoded []byte, a *exec.Request) bool {
 	return s.values.Rewrites(encoded) > 0 || a.MayGrow && s.values.Overfull()
 }
 

@@ -16,7 +16,7 @@ import (
 // Only changes of keys are undone outside the log. Any other write passes, such as FT.DROPINDEX, unless it loads a program again.
 
 // foresee runs the decoded write dry, as on a low disk. It must be undoable.
-func (s *Store) foresee(now int64, a *admission) exec.Effect {
+func (s *Store) foresee(now int64, a *exec.Request) exec.Effect {
 	s.decoded.LowDisk = true
 	return s.effectOfDryRun(command.Probe, now, a)
 }
@@ -25,14 +25,14 @@ func (s *Store) foresee(now int64, a *admission) exec.Effect {
 // for a single script. As with [Store.RefuseOnLowDisk], now is the log time in ns, and no other command may be under way.
 func (s *Store) MayBeIdle(encoded []byte, now int64) bool {
 	effect := exec.Changes
-	s.examineWrite(encoded, func(cmd *Command, a *admission) { effect = s.idleEffect(cmd, a, now) })
+	s.examineWrite(encoded, func(cmd *Command, a *exec.Request) { effect = s.idleEffect(cmd, a, now) })
 	return effect != exec.Changes
 }
 
 // AdmitIdle counts such a write that is about to enter the log, if it changes nothing. It returns the error instead if the write
 // must stay out. One whose dry run has not ended always passes, because it may delete. [Store.RefuseOnLowDisk] counts scripts.
 func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
-	s.examineWrite(encoded, func(cmd *Command, a *admission) {
+	s.examineWrite(encoded, func(cmd *Command, a *exec.Request) {
 		if a.MayGrow {
 			return
 		}
@@ -44,7 +44,7 @@ func (s *Store) AdmitIdle(encoded []byte, now int64) (refusal string) {
 }
 
 // idleEffect runs the decoded write dry if it may be idle. Any other one counts as a change.
-func (s *Store) idleEffect(cmd *Command, a *admission, now int64) exec.Effect {
+func (s *Store) idleEffect(cmd *Command, a *exec.Request, now int64) exec.Effect {
 	if !s.isJudgedAsIdle(cmd, a) {
 		return exec.Changes
 	}
@@ -60,7 +60,7 @@ func (s *Store) idleEffect(cmd *Command, a *admission, now int64) exec.Effect {
 }
 
 // isJudgedAsIdle reports whether the rules of this file apply to a command. Those that a low disk refuses anyway take no space.
-func (s *Store) isJudgedAsIdle(cmd *Command, a *admission) bool {
+func (s *Store) isJudgedAsIdle(cmd *Command, a *exec.Request) bool {
 	if !a.Write || cmd.Purpose != 0 || s.replicaOf.Withholds(&a.Admission) {
 		return false
 	}

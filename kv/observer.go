@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
@@ -42,6 +43,9 @@ type CacheObserver interface {
 // store has no observer.
 func (s *Store) Observe(o Observer) {
 	s.observers.cache = o
+	if o == nil {
+		s.observers.reads.clear() // of a paused script
+	}
 	s.plan.current = false
 }
 
@@ -126,7 +130,7 @@ func (o *observers) finalReads(t *request.Transaction) {
 }
 
 // invalidateCaches tells the observer of a commit, and of the reads of its command in their order.
-func (s *Store) invalidateCaches(a *admission) {
+func (s *Store) invalidateCaches(a *exec.Request) {
 	o, journal := &s.observers, &s.space.Journal
 	o.reads.reportOutdated(o.cache, journal)
 	for i := 0; i < journal.Len() && o.cache != nil; i++ { // the observer may leave during a pause

@@ -21,7 +21,7 @@ type plan struct {
 }
 
 // observer follows a commit, while the journal still has its changes. a is nil for removals; see [Store.commit].
-type observer func(s *Store, a *admission)
+type observer func(s *Store, a *exec.Request)
 
 // rareStates are the facts that add guards and observers.
 type rareStates struct {
@@ -77,7 +77,11 @@ func (s *Store) install(states rareStates) {
 		p.Guards = append(p.Guards, s.guardWayBack)
 	}
 
-	s.plan = plan{states: states, programs: s.programs}
+	if states.guarded != s.plan.states.guarded { // any other state may change in the middle of a command, at one member alone
+		s.plan.programs = s.programs
+	}
+	s.plan.states = states
+	s.plan.observers = nil
 	observeIf := func(lasts bool, o observer) {
 		if lasts {
 			s.plan.observers = append(s.plan.observers, o)
@@ -86,12 +90,24 @@ func (s *Store) install(states rareStates) {
 	observeIf(states.traced, (*Store).traceCommand)
 	observeIf(states.viewed, (*Store).chargeViews)
 	observeIf(states.tracked, (*Store).invalidateCaches)
-	observeIf(states.fed, func(s *Store, _ *admission) { s.commitFeed() })
+	observeIf(states.fed, (*Store).feedReplicas)
 	observeIf(states.indexed, (*Store).commitIndexes)
 }
 
 // chargeFeed lets a command pay for its part of the replication stream, unless a source has sent it.
-func (s *Store) chargeFeed(c *command.Call) { s.feed.Charge(!c.FromSource) }
+func (s *Store) chargeFeed(c *command.Call) {
+	if s.feed.On() { // a removal of expired keys may just have ended it
+		s.feed.Charge(!c.FromSource)
+	}
+}
+
+// feedReplicas appends a commit to the replication stream. One that is too large ends the stream.
+func (s *Store) feedReplicas(*exec.Request) {
+	s.commitFeed()
+	if !s.feed.On() {
+		s.plan.current = false
+	}
+}
 
 // guardIndexes refuses a write that is no growth by itself, but has grown an index of a full group. MOVE may do that.
 func (s *Store) guardIndexes(c *command.Call, req *exec.Request, _ []byte) {
@@ -108,14 +124,14 @@ func (s *Store) guardWayBack(c *command.Call, _ *exec.Request, _ []byte) {
 }
 
 // chargeViews counts the old versions that long reads keep alive.
-func (s *Store) chargeViews(*admission) {
+func (s *Store) chargeViews(*exec.Request) {
 	if len(s.caches.pins.open) > 0 {
 		s.caches.pins.recordChanges(&s.space, &s.exec.Budget)
 	}
 }
 
 // commitIndexes ends the changes of the search indexes, and counts the work that no command has paid for.
-func (s *Store) commitIndexes(a *admission) {
+func (s *Store) commitIndexes(a *exec.Request) {
 	if a != nil && s.has(release.BoundedIndexes) {
 		s.stall.work += s.indexes.Unpaid()
 	}

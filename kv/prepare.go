@@ -8,6 +8,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 	"diskv/kv/internal/shortage"
 	"diskv/shard"
@@ -173,7 +174,7 @@ func PrepareResolved(r Resolved, db uint8, s *Scratch) (p Prepared, refusal []by
 // Prepare is [PrepareResolved] into the zero p, which saves copies. s may be nil.
 func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	args := r.Args
-	var a admission
+	var a exec.Request
 	if text := a.AdmitAs(commands, r.Spec, args, nil); text != "" {
 		return resp.AppendError(nil, text)
 	}

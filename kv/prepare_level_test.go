@@ -7,6 +7,7 @@ import (
 
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/request"
 )
 
@@ -19,6 +20,6 @@ func TestLevelOfACommand(t *testing.T) {
 	p, refusal := Prepare([][]byte{[]byte("SET"), []byte("k"), []byte("v")})
 	require.Nil(t, refusal)
 	require.Equal(t, release.First, p.Level)
-	a := admission{Spec: &Spec{}, Transaction: &request.Transaction{Commands: []request.Part{{Spec: &later}, {Spec: &Spec{}}}}}
+	a := exec.Request{Spec: &Spec{}, Transaction: &request.Transaction{Commands: []request.Part{{Spec: &later}, {Spec: &Spec{}}}}}
 	require.Equal(t, later.Level(), a.Level())
 }

@@ -146,7 +146,7 @@ func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []b
 }
 
 // checkQuery returns the error for an admitted query that must not run now, or "".
-func (s *Store) checkQuery(cmd *Command, a *admission) (refusal string) {
+func (s *Store) checkQuery(cmd *Command, a *exec.Request) (refusal string) {
 	switch {
 	case !command.Runs(a.Spec) && a.Transaction == nil, a.Write && !s.mayBeTried(cmd, a):
 		return command.ErrNotARead
@@ -161,8 +161,8 @@ func (s *Store) checkQuery(cmd *Command, a *admission) (refusal string) {
 }
 
 // runQuery executes the decoded command outside the log, and ends it. A dry run that has changed anything is overdrawn.
-func (s *Store) runQuery(way exec.Way, dst []byte, a *admission) exec.Outcome {
-	out := s.exec.Execute(way, dst, &s.decoded, &a.Request)
+func (s *Store) runQuery(way exec.Way, dst []byte, a *exec.Request) exec.Outcome {
+	out := s.exec.Execute(way, dst, &s.decoded, a)
 	if out.MustRetry {
 		s.forgetReports()
 	}
@@ -180,7 +180,7 @@ func (s *Store) runQuery(way exec.Way, dst []byte, a *admission) exec.Outcome {
 }
 
 // readOrBegin runs the decoded read within its allowance, and moves it to a view if it takes longer.
-func (s *Store) readOrBegin(r reading, dst, query []byte, a *admission) (reply []byte, long *LongRead, ok bool) {
+func (s *Store) readOrBegin(r reading, dst, query []byte, a *exec.Request) (reply []byte, long *LongRead, ok bool) {
 	s.values.Resume(r.step)
 	if a.Transaction != nil {
 		s.exec.Counting.Defer()
@@ -202,7 +202,7 @@ func (s *Store) readOrBegin(r reading, dst, query []byte, a *admission) (reply [
 }
 
 // runsOnView reports whether a view is enough for a read.
-func runsOnView(a *admission) bool {
+func runsOnView(a *exec.Request) bool {
 	if a.Transaction == nil {
 		return viewCommands[a.Spec]
 	}
@@ -210,7 +210,7 @@ func runsOnView(a *admission) bool {
 }
 
 // moveToView moves the decoded read to a view, unless it must wait or is refused.
-func (s *Store) moveToView(way exec.Way, dst []byte, a *admission) (reply []byte, long *LongRead, ok bool) {
+func (s *Store) moveToView(way exec.Way, dst []byte, a *exec.Request) (reply []byte, long *LongRead, ok bool) {
 	c := &s.exec.Call
 	refused := s.examine(c, a)
 	switch {
@@ -232,7 +232,7 @@ func (s *Store) moveToView(way exec.Way, dst []byte, a *admission) (reply []byte
 // examine does the checks of the decoded read that need the store. It opens the answer if the read
 // must wait for a time entry or for waiters. On a view it is too late for that, because a part of
 // the reply may have left.
-func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
+func (s *Store) examine(c *command.Call, a *exec.Request) (refused bool) {
 	s.exec.Budget = work.Of(unlimitedWork)
 	defer func() {
 		s.work += int64(s.exec.Budget.Spent())
@@ -262,7 +262,7 @@ func (s *Store) examine(c *command.Call, a *admission) (refused bool) {
 }
 
 // examineKeys is examine for the keys of a single command.
-func (s *Store) examineKeys(c *command.Call, a *admission) {
+func (s *Store) examineKeys(c *command.Call, a *exec.Request) {
 	if !s.expiring(c) && !s.hasWaitersBefore(c) {
 		return
 	}

@@ -3,6 +3,7 @@ package kv
 import (
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/work"
 )
@@ -12,7 +13,7 @@ import (
 // needs no permission, and works after the password of its user has changed. It reveals no reply, and begins no session.
 
 // capacityFor returns the replies that the session can hold for an operation.
-func (s *Store) capacityFor(cmd *Command, a *admission, op session.Operation) session.Capacity {
+func (s *Store) capacityFor(cmd *Command, a *exec.Request, op session.Operation) session.Capacity {
 	if cmd.Owner != OwnedByProxy || !a.Write && !a.Read.Applies {
 		return session.Capacity{}
 	}

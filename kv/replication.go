@@ -10,6 +10,7 @@ import (
 	"diskv/internal/state/upstream"
 	"diskv/internal/wire"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/replication"
@@ -98,7 +99,7 @@ func (s *Store) applyStep(encoded []byte) (refusal string) {
 // executeFromSource runs an admitted command of the source, and discards its reply.
 func (s *Store) executeFromSource(cmd *Command, a *request.Admission) replication.Outcome {
 	defer s.endCommand()
-	s.admitted = admission{Admission: *a}
+	s.admitted = exec.Request{Admission: *a}
 	s.replan()
 	reply := s.runLogged(s.discarded[:0], cmd, &s.admitted)
 	return replication.Outcome{DB: s.exec.Call.DB.Number, Failure: command.ErrorText(reply), Last: s.exec.Call.Args}

@@ -7,6 +7,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/work"
 )
@@ -86,7 +87,7 @@ func (s *Store) refund(from session.Effect, kept []byte) (answer []byte) {
 }
 
 // effectOf describes an executed operation for its session.
-func (s *Store) effectOf(cmd *Command, a *admission, reply []byte) session.Effect {
+func (s *Store) effectOf(cmd *Command, a *exec.Request, reply []byte) session.Effect {
 	if !s.has(release.Revocations) || cmd.Owner != OwnedByUser && cmd.Owner != OwnedByProxy || a.Spec == nil {
 		return session.Effect{}
 	}

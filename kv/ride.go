@@ -87,7 +87,7 @@ func (s *Store) ride(dst, query []byte, allowance exec.Allowance, step spill.Ste
 }
 
 // endRide takes the place of a rider's commit or rollback, which would settle the unpaid work and the pace of the indexes.
-func (s *Store) endRide(result exec.Result, a *admission) {
+func (s *Store) endRide(result exec.Result, a *exec.Request) {
 	if result != exec.Done {
 		s.forgetReports()
 		return
@@ -98,7 +98,7 @@ func (s *Store) endRide(result exec.Result, a *admission) {
 }
 
 // shardsOf returns the shards that a read needs, perhaps with repetitions, or nil if it may need any.
-func shardsOf(a *admission, args [][]byte) (ids []shard.ID) {
+func shardsOf(a *exec.Request, args [][]byte) (ids []shard.ID) {
 	named := visitRead(a.Spec, a.Transaction, args, func(key []byte) {
 		if a.Crossed || len(ids) == 0 {
 			ids = append(ids, shard.Of(key))

@@ -11,6 +11,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/session"
 	"diskv/kv/internal/work"
 )
@@ -61,7 +62,7 @@ func (s *Store) Leap(by time.Duration) {
 
 // applyOnce executes an operation of a session unless it was executed before. The group remembers it only
 // if no check refused it, or if a member's session got a refusal that depends on the state.
-func (s *Store) applyOnce(dst []byte, cmd *Command, a *admission, refusal string) []byte {
+func (s *Store) applyOnce(dst []byte, cmd *Command, a *exec.Request, refusal string) []byte {
 	s.work += work.Key
 	op, kept, refused := s.admitOperation(cmd)
 	switch {
@@ -120,7 +121,7 @@ func (s *Store) admitOperation(cmd *Command) (op session.Operation, kept []byte,
 
 // keepsLargeReply reports whether a session keeps a reply above [MaxSessionReply]. The clients of a member know nothing of sessions,
 // so its own do. But a few dozen copies of one large value, as from GETEX, would take the memory of all keys in a small group.
-func (s *Store) keepsLargeReply(cmd *Command, a *admission) bool {
+func (s *Store) keepsLargeReply(cmd *Command, a *exec.Request) bool {
 	crowded := s.has(release.BoundedMemberReplies) && s.sessions.ExceedsShare(s.limit())
 	return a.MayPop() || cmd.Owner == OwnedByMembers && !crowded
 }

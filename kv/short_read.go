@@ -40,7 +40,7 @@ type readTemplates struct {
 func (ts *readTemplates) forget() { ts.added = 0 }
 
 // isPlainRead reports whether a read that could run on a view may become a template. c has run it.
-func isPlainRead(c *command.Call, cmd *Command, a *admission) bool {
+func isPlainRead(c *command.Call, cmd *Command, a *exec.Request) bool {
 	if c.Spec != a.Spec || a.Spec.Flags&Fast == 0 || !command.HasOneKey(a.Spec) || len(cmd.Args) > maxPlainArgs {
 		return false
 	}
@@ -102,7 +102,7 @@ func (t *readTemplate) answer(s *Store, way *exec.Way, dst, query []byte) (reply
 
 // runPlainRead runs the copy of a template, and reports whether its reply is final.
 func runPlainRead(s *Store, way *exec.Way, c *command.Call) (done bool) {
-	a := admission{Spec: c.Spec}
+	a := exec.Request{Spec: c.Spec}
 	refusal := a.Take(c.Args[1])
 	if refusal != "" || !s.shards.Serves(a.Shard) {
 		return false

@@ -81,7 +81,7 @@ type Store struct {
 	exec      exec.Executor
 	accesses  int // to keys by the present read, which its view must not count again
 	decoded   Command
-	admitted  admission
+	admitted  exec.Request
 	discarded [64]byte // takes the replies to a source
 }
 

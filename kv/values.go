@@ -256,7 +256,7 @@ func (d *declared) arguments(db *keyspace.Database, args [][]byte) {
 		d.command(db, r.Spec, args)
 		return
 	}
-	var a admission
+	var a exec.Request
 	if a.AdmitAs(commands, r.Spec, args, nil) == "" {
 		d.transaction(db, a.Transaction)
 	}

@@ -2,6 +2,9 @@ package mutations
 
 // ofRounds breaks the decisions of ARCHITECTURE.md, "A round".
 var ofRounds = []mutation{
+	{"a new observer hides a library from the guard of the way back", "kv/plan.go",
+		"if states.guarded != s.plan.states.guarded {", "if states.guarded != s.plan.states.guarded || MUTANT {",
+		"kv", "TestAClientThatBeginsToTrackDuringAPauseChangesNoRefusal"},
 	{"keys of an idle group never expire", "server/loop/expire.go",
 		"if at <= clock && !rd.store.IndexStepDue() {", "if at <= clock && !rd.store.IndexStepDue() && !MUTANT {",
 		"server/loop", "TestKeysExpireInAnIdleGroup"},
