@@ -59,7 +59,7 @@ func vectorOf(n int) string {
 }
 
 // startGroup returns a group whose documents are in value files, and in no cache.
-func startGroup(t *testing.T, indexed bool, changes ...func(*server.Options)) *group {
+func startGroup(t *testing.T, indexed bool) *group {
 	t.Helper()
 	g := &group{t: t, indexed: indexed}
 	sized, onSizedDisk := inproc.Disks(members)
@@ -72,9 +72,6 @@ func startGroup(t *testing.T, indexed bool, changes ...func(*server.Options)) *g
 		o.MinFreeBytes = leastFree
 		o.SegmentBytes = 64 << 10
 		o.Replica.SnapshotMinBytes = 128 << 10
-		for _, change := range changes {
-			change(o)
-		}
 	})
 	g.write("CONFIG", "SET", "values-on-disk", "yes")
 	if indexed {
