@@ -194,3 +194,11 @@ func TestMemberWithoutAStateStartsAgainFromItsFiles(t *testing.T) {
 	require.Empty(t, out.Lost)
 	require.Equal(t, &UnreadableError{Cause: errNothingToHealFrom}, out.Outdated)
 }
+
+func TestAPartnerThatLagsVouchesForNoDisk(t *testing.T) {
+	g := formed(t, 2, Options{})
+	core, asking := g.followers()[0].r.core, g.leader().index
+	own := paxos.Standing{Sound: true, Verified: paxos.Only(asking)}
+	require.True(t, vouches(own, asking, core, core.Commit()))
+	require.False(t, vouches(own, asking, core, core.Commit()+1))
+}

@@ -77,6 +77,11 @@ func TestAGroupTakesItsFirstConfigAtTheLevelOfItsCluster(t *testing.T) {
 	require.Nil(t, c.group.store().Migration().Config)
 	require.Equal(t, release.Initial, c.group.r.Level())
 
+	c.group.input(func() { c.group.r.BeginAt(release.Floor) }) // as when the shardmasters do not answer
+	c.run(3 * time.Second)
+	require.Equal(t, release.Floor, c.group.r.Level())
+	require.Nil(t, c.group.store().Migration().Config)
+
 	c.group.input(func() { c.group.SetClusterLevel(release.Current) })
 	c.run(3 * time.Second)
 	require.Equal(t, release.Current, c.group.r.Level())

@@ -13,7 +13,7 @@ var ofBadSectors = []mutation{
 		"replica", "TestAnUnreadableDiskNeedsAPermitAfterItsLastVote"},
 	{"a member that lags vouches for an unreadable disk", "replica/unreadable.go",
 		"&& core.Commit() >= leaderCommit", "&& (core.Commit() >= leaderCommit || MUTANT)",
-		"replica", "TestAnUnreadableDiskGoesOnlyIfTheOthersHoldItsData"},
+		"replica", "TestAPartnerThatLagsVouchesForNoDisk"},
 	{"an unreadable IDENTITY counts as a lost disk at once", "datadir/identity.go",
 		"d.guessIdentity(err)", "if MUTANT { return d.Reset(err.Error()) }; d.guessIdentity(err)",
 		"server", "TestUnreadableIdentityChangesNoFileWhileTheGroupNeedsIt"},

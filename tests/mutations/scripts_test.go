@@ -2,7 +2,7 @@ package mutations
 
 const scriptRuns = "TestScripts -sim.scriptseeds=6"
 
-const refusalRuns = "TestScripts -sim.scriptseeds=60"
+const refusalRuns = "TestScripts -sim.scriptseeds=120"
 
 // ofScripts breaks the rules by which a script skips the log, or a low disk keeps it out.
 var ofScripts = []mutation{

@@ -37,8 +37,6 @@ type link struct {
 	quitting bool
 	arrival  time.Duration
 	db       uint8
-	// ownSessions means that it has had a pipeline with a session for each operation.
-	ownSessions bool
 
 	received int        // commands
 	inbox    []*relayed // those for later batches
@@ -356,14 +354,10 @@ func (c *relayed) markScheme() {
 	w, reply := c.link.s.w, c.result.Data
 	revokes, shared := string(c.Command.Args[0]) == relay.Revoke, relay.IsShared(c.prefix.Seq)
 	if !shared {
-		c.link.ownSessions = c.link.ownSessions || !revokes && !c.prefix.Fresh && !c.Blocks() && !kv.ProxyCatalog().Traits(c.Command.Args).IsPlainPop()
 		if revokes && len(c.link.batch) > 1 && reply[0] == byte(resp.KindBulk) {
 			w.mark("proxy: reply of a pipeline fetched from its own session")
 		}
 		return
-	}
-	if c.link.ownSessions {
-		w.mark("proxy: link begins to share sessions")
 	}
 	switch {
 	case revokes && reply[0] == byte(resp.KindBulk):

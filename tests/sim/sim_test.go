@@ -140,7 +140,7 @@ func TestValues(t *testing.T) {
 
 // TestScripts does the same with short runs, in which members try scripts as reads.
 func TestScripts(t *testing.T) {
-	run(t, Options{Scripts: true}, *scriptSeedsFlag, seedCounts{small: 6, full: 60, marked: 60, markedAnywhere: 300})
+	run(t, Options{Scripts: true}, *scriptSeedsFlag, seedCounts{small: 6, full: 120, marked: 120, markedAnywhere: 600})
 }
 
 // TestProxy does the same with light runs, in which applications use a proxy.
