@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
@@ -50,9 +51,9 @@ func (e *Executor) beginWholeBudget() {
 	b.LimitMemory(e.Plan.WorkingMemory)
 }
 
-// usedWork returns the work of the present command.
+// usedWork returns the work of the present command. A log of feature level 0.1 also counts what a command has abandoned.
 func (e *Executor) usedWork() int {
-	if !e.Call.Has(release.CommandTimeLimit) {
+	if !e.Call.Has(release.CommandTimeLimit) && e.way.Mode == command.InLog {
 		return e.Budget.Spent()
 	}
 	return e.Budget.Used()

@@ -12,6 +12,7 @@ import (
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/request"
+	"diskv/kv/internal/work"
 )
 
 var oneKey = command.OneKey("RW access update")
@@ -107,6 +108,21 @@ func TestAnOverrunCountsOnlyIfNoOtherRunFollows(t *testing.T) {
 	r.e.Plan.TimeLimit = 1000
 	r.run(t, inLog, "spin", Request{})
 	require.Len(t, r.e.Overruns.Take(), 1)
+}
+
+func TestOnlyTheFirstLogCountsAbandonedWork(t *testing.T) {
+	workOf := func(level release.Level, mode command.Mode) int {
+		r := newRig()
+		r.e.Plan.Call.Level = level
+		r.e.Plan.Guards = []Guard{func(c *command.Call, _ *Request, _ []byte) { c.Budget.Abandon("ERR abandoned") }}
+		cmd, req := request.Command{Args: [][]byte{[]byte("spin")}}, Request{}
+		require.Empty(t, req.Admit(toys, cmd.Args, nil))
+		r.e.Execute(Way{Mode: mode}, nil, &cmd, &req)
+		return r.e.End()
+	}
+	require.GreaterOrEqual(t, workOf(release.First, command.InLog), work.MinBudget)
+	require.Less(t, workOf(release.First, command.Query), work.MinBudget)
+	require.Less(t, workOf(release.Current, command.InLog), work.MinBudget)
 }
 
 func TestALoggedReadWithALargeReplyIsAbandoned(t *testing.T) {
