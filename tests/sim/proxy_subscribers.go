@@ -130,10 +130,9 @@ func (a *application) hear(message resp.Value, gaps int64) {
 	excused := s.core.Status().Gaps > last.gaps && !s.core.CloseOnGap
 	switch {
 	case strings.HasPrefix(stream, messengerStream):
-		if number == last.number || number < last.number && !excused {
+		if number <= last.number {
 			s.w.fail("the subscriber gets %s after number %d", payload, last.number)
 		}
-		number = max(number, last.number)
 	case number <= topic.before[stream]:
 		s.w.fail("the subscriber gets %s from before its subscription", payload)
 	case number <= last.number:

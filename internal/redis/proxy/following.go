@@ -69,13 +69,14 @@ func (c *Conn) takeMark(label resume.Label) {
 	f.dropHeld()
 }
 
-// passHeld passes on the copies of a message, unless the subscriber has got it under another ID.
+// passHeld passes on the copies of a message, unless the subscriber has got it under another ID, or has got a later one of its publisher.
+// A subscriber that outlasts a gap may miss messages, but still relies on their order.
 func (c *Conn) passHeld(turn resume.Turn) {
 	order := c.turns.Take(turn)
 	if order == resume.Overtaken {
 		c.noteGap()
 	}
-	if order != resume.Doubled {
+	if order == resume.InOrder {
 		c.passMessage(c.link.following.held)
 	}
 }

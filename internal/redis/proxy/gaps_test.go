@@ -243,13 +243,15 @@ func TestASubscriberRepeatsManyChannelsInFewCommands(t *testing.T) {
 	require.Greater(t, bytes.Count(requests, []byte("$")), channels)
 }
 
+// message returns a message with its mark. The payload is the number of its turn.
+func message(id uint64, turn resume.Turn) string {
+	return push("message", "c", strconv.FormatUint(turn.Number, 10)) + string(resume.AppendMark(nil, resume.Label{ID: numbered(id), Turn: turn}))
+}
+
 func TestASubscriberGetsOneCopyOfAMessageAndNoneOutOfOrder(t *testing.T) {
 	s := newScript(t)
 	s.CloseOnGap = true
 	c := s.follower("c")
-	message := func(id uint64, turn resume.Turn) string {
-		return push("message", "c", strconv.FormatUint(turn.Number, 10)) + string(resume.AppendMark(nil, resume.Label{ID: numbered(id), Turn: turn}))
-	}
 	c.answer("", message(2, resume.Turn{Publisher: 7, Number: 2}), message(3, resume.Turn{Publisher: 7, Number: 3}))
 	c.hears(".* 2 .* 3")
 	s.pass(resume.KeepTime)
@@ -258,6 +260,25 @@ func TestASubscriberGetsOneCopyOfAMessageAndNoneOutOfOrder(t *testing.T) {
 	c.answer("", message(5, resume.Turn{Publisher: 7, Number: 1}))
 	c.hears("")
 	require.True(t, c.Closed())
+}
+
+func TestASubscriberThatOutlastsAGapGetsNoOvertakenMessage(t *testing.T) {
+	for pattern, closeOnGap := range map[string]bool{"news.*": false, "/0.celery.pidbox": true} {
+		s := newScript(t)
+		s.CloseOnGap = closeOnGap
+		c := s.follower("c")
+		c.say("PSUBSCRIBE " + pattern)
+		c.answer("PSUBSCRIBE .*", push("psubscribe", pattern, "2"))
+		c.hears(".*")
+		turn := func(number uint64) resume.Turn { return resume.Turn{Publisher: 7, Number: number} }
+		c.answer("", message(2, turn(1)), message(3, turn(3)))
+		c.hears(".* 1 .* 3")
+		c.answer("", message(4, turn(1)), message(5, turn(2)))
+		c.hears("")
+		require.NotZero(t, s.Status().Gaps)
+		c.answer("", message(6, turn(4)))
+		c.hears(".* 4")
+	}
 }
 
 func TestAMessageIsRepeatedOnlyWhileItsSubscribersKnowIt(t *testing.T) {
