@@ -97,6 +97,16 @@ func TestTheLeaderSendsWhatAFollowerCannotDeliver(t *testing.T) {
 	require.True(t, lagging.said("snapshot installed"))
 }
 
+// The standings of the follower arrive, but nothing reaches it, as after a change of its address.
+func TestTheLeaderReplacesASourceThatNobodyReaches(t *testing.T) {
+	g, lagging := farBehind(t, 5)
+	source := g.members[g.holdCopy(lagging).Source]
+	require.NotSame(t, g.leader(), source)
+	g.filter = func(e paxos.Envelope) bool { return e.To != source.index }
+	g.run(transfer.AliveFor + 2*time.Second)
+	require.True(t, lagging.said("snapshot installed"))
+}
+
 // The periodic comparison has not found the fault yet, and the follower takes itself for sound.
 func TestAFollowerWithAnotherDigestIsNoSource(t *testing.T) {
 	g := formed(t, 3, Options{SnapshotMinBytes: 2000, WindowBytes: 1})

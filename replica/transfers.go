@@ -34,12 +34,23 @@ func (o *outbox) forTransfers() transfer.Outbox {
 func (r *Replica) transferFacts() *transfer.Facts {
 	now := r.now.Mono
 	return &transfer.Facts{
-		Now: now, Self: r.id.Index, Others: r.others(), Ballot: r.core.Promised(), Leading: r.leading, Applied: r.core.Applied(),
-		Limit: r.copyLimit, Busy: now < max(r.workedAt, r.applyLag.movedAt)+busyFor,
+		Now: now, Self: r.id.Index, Others: r.others(), Silent: r.silentFollowers(), Ballot: r.core.Promised(), Leading: r.leading,
+		Applied: r.core.Applied(), Limit: r.copyLimit, Busy: now < max(r.workedAt, r.applyLag.movedAt)+busyFor,
 		Newest: paxos.SnapshotID(r.snapshots.newest), Sound: r.id.Phase == PhaseMember && r.sound() && r.disk.fault(now) == nil,
 		MayPin: r.diskBudget.mayPin(), Written: r.snapshots.written, MaxLog: r.snapshots.pinnedLimit(r.leading),
 		Window: transfer.Window(r.reports.resources.MemoryLimit),
 	}
+}
+
+// silentFollowers returns [transfer.Facts.Silent], which is empty unless this member leads.
+func (r *Replica) silentFollowers() paxos.Members {
+	if !r.leading {
+		return 0
+	}
+	return r.others().Where(func(id paxos.ReplicaID) bool {
+		_, answeredAt := r.core.Match(id)
+		return r.now.Mono >= answeredAt+transfer.AliveFor
+	})
 }
 
 // SetCopyLimit caps the bytes per second with which this member sends snapshots, and receives them; 0: no cap.

@@ -45,7 +45,7 @@ func trustIn(c *paxos.Copies, digest uint64) trust {
 // hear takes a standing. digest is this member's own of the slot that the other has applied, or 0.
 func (p *peer) hear(f *Facts, m *paxos.Standing, digest uint64) {
 	p.Copies = m.Copies
-	p.aliveUntil = f.Now + aliveFor
+	p.aliveUntil = f.Now + AliveFor
 	p.sound = m.Sound && !m.Stalled
 	p.trust = trustIn(&p.Copies, digest)
 	switch {
@@ -64,17 +64,22 @@ func (p *peer) hear(f *Facts, m *paxos.Standing, digest uint64) {
 
 func (p *peer) alive(now time.Duration) bool { return now < p.aliveUntil }
 
-func (p *peer) healthy(now time.Duration) bool { return p.alive(now) && p.sound }
-
 // hasAll reports whether the member has every byte of a snapshot, and is checking or loading it.
 func (p *peer) hasAll(now time.Duration, s paxos.SnapshotID) bool {
 	return p.alive(now) && p.Receiving == s && p.Received == s.Size
 }
 
+// healthy reports whether a member can be a source. Its standings prove only that it can send. It must also hear the receiver,
+// which a member whose address has changed cannot. So it must answer the leader too.
+func (ps *peers) healthy(f *Facts, id paxos.ReplicaID) bool {
+	p := &ps[id]
+	return p.alive(f.Now) && p.sound && !f.Silent.Has(id)
+}
+
 // canFinish reports whether a member sends a snapshot to another one, or would do so, or is no longer needed for it.
 func (ps *peers) canFinish(f *Facts, source, to paxos.ReplicaID, s paxos.SnapshotID) bool {
 	p := &ps[source]
-	serves := p.healthy(f.Now) && (p.Offered == s || p.Sending.Has(to))
+	serves := ps.healthy(f, source) && (p.Offered == s || p.Sending.Has(to))
 	return f.Others.Has(source) && (serves || ps[to].hasAll(f.Now, s))
 }
 
@@ -87,7 +92,7 @@ func (ps *peers) running(f *Facts, to paxos.ReplicaID, least paxos.Slot) (source
 // newest returns the member with the newest snapshot, if its slot and its trust are high enough. The others are most likely to have the log after that.
 func (ps *peers) newest(f *Facts, among paxos.Members, least paxos.Slot, needed trust) (source paxos.ReplicaID, ok bool) {
 	for id := range (among & f.Others).All() {
-		if p := &ps[id]; p.healthy(f.Now) && p.trust >= needed && p.Offered.Slot >= least {
+		if p := &ps[id]; ps.healthy(f, id) && p.trust >= needed && p.Offered.Slot >= least {
 			source, ok = id, true
 			least = p.Offered.Slot + 1
 		}

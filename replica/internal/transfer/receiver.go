@@ -263,7 +263,7 @@ func (r *Receiver) Installed(o Offer, to paxos.Members) {
 // its own snapshots, and from serving. fromLeader says that the source leads, so that nobody will offer another copy.
 func (r *Receiver) Tick(f *Facts, fromLeader bool) {
 	in := r.in
-	patience := aliveFor
+	patience := AliveFor
 	if fromLeader {
 		patience = Timeout
 	}

@@ -300,7 +300,7 @@ func (s *Sender) sourceStopped(f *Facts, to paxos.ReplicaID) {
 	case !s.peers[to].alive(f.Now):
 	case t.acked == 0: // its snapshots may follow each other too fast
 		h.stalled = true
-	case s.peers[t.source].healthy(f.Now):
+	case s.peers.healthy(f, t.source):
 		s.fail(to, "its source gives the copy up")
 		h.stalled = h.failures > 1
 	}

@@ -61,13 +61,31 @@ func TestTheLeaderReplacesAFollowerThatKeepsGivingUp(t *testing.T) {
 	require.Equal(t, self, l.supply().Source)
 }
 
+func TestAFollowerThatDoesNotAnswerIsNoSource(t *testing.T) {
+	for _, received := range []int64{0, ReadBytes} {
+		l, next := newLeader(), newLeader()
+		l.followerOffers(5)
+		s := l.supply().Snapshot
+		l.receiverHas(s, follower, received)
+		require.Zero(t, l.Tick(l.f))
+		l.f.Silent = paxos.Only(follower)
+		require.Equal(t, paxos.Only(receiver), l.Tick(l.f))
+		require.Equal(t, self, l.supply().Source)
+
+		next.f.Silent = paxos.Only(follower)
+		next.followerOffers(5)
+		next.receiverHas(s, follower, received)
+		require.Equal(t, self, next.supply().Source, "a leader that has made no referral")
+	}
+}
+
 func TestOnlyAnIncompleteCopyNeedsItsSource(t *testing.T) {
 	s := snapshotAt(5)
 	for received, want := range map[int64]paxos.SnapshotID{s.Size: s, s.Size - 1: snapshotAt(9)} {
 		l, next := newLeader(), newLeader()
 		l.followerOffers(s.Slot)
 		l.supply()
-		l.f.Now += aliveFor
+		l.f.Now += AliveFor
 		l.receiverHas(s, follower, received)
 		require.Equal(t, want != s, l.Tick(l.f).Has(receiver))
 		require.Equal(t, want, l.supply().Snapshot)

@@ -35,8 +35,8 @@ const (
 	ResendAfter = time.Second
 	// Timeout is the time without progress after which a transfer ends.
 	Timeout = 30 * time.Second
-	// aliveFor is the silence after which a member no longer counts as a source.
-	aliveFor = 3 * time.Second
+	// AliveFor is the silence after which a member no longer counts as a source.
+	AliveFor = 3 * time.Second
 
 	// A window has this share of --max-memory, within these bounds. The largest carries 800 MiB/s over a round trip of 40 ms.
 	memoryShare            = 16
@@ -65,7 +65,8 @@ type Facts struct {
 	Now     time.Duration
 	Self    paxos.ReplicaID
 	Others  paxos.Members
-	Ballot  paxos.Ballot // promised
+	Silent  paxos.Members // those that have not answered this leader for [AliveFor]
+	Ballot  paxos.Ballot  // promised
 	Leading bool
 	Applied paxos.Slot
 
