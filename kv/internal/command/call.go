@@ -137,7 +137,9 @@ type Demand struct {
 func (c *Call) Run(spec *Spec) {
 	c.Spec = spec
 	if c.Checking() {
-		spec.run(c)
+		if spec.Flags&ArityOnly == 0 {
+			spec.run(c)
+		}
 		return
 	}
 	before := len(c.Out)

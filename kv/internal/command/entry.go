@@ -16,7 +16,8 @@ type Entry struct {
 	Flags Flags
 	Keys  Keys
 	// Run first parses the arguments, and fails on errors. It then returns if [Call.Checking], so that
-	// wrong syntax costs no log entry. It never changes a stored item in place, because views share items.
+	// wrong syntax costs no log entry. A command with nothing to parse has the flag [ArityOnly] instead.
+	// Run never changes a stored item in place, because views share items.
 	Run         func(*Call)
 	Subcommands []*Spec
 

@@ -62,6 +62,7 @@ const (
 	DropsValues                                       // replaces or removes them, normally without reading them
 	ByLog                                             // a script gets its true reply only in the log
 	Moves                                             // has DenyOOM, but only moves an element of a list to the key in its second argument
+	ArityOnly                                         // has nothing to check but its arity, so its function never sees [Call.Checking]
 	endOfPrivateFlags
 )
 

@@ -17,7 +17,7 @@ import (
 )
 
 var dumpCommands = command.Group("generic", []command.Entry{
-	{Name: "dump", Arity: 2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: dumpKey, Reply: command.ManyValues,
+	{Name: "dump", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: dumpKey, Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.6.0", Complexity: "O(N)", Summary: "Serialize a value in the format of Redis"},
 	{Name: "restore", Arity: -4, Flags: command.Write | command.DenyOOM | command.InDangerous | command.DropsValues, Keys: command.OneKey("OW update"), Run: restoreKey,
 		Syntax: "@key #ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME:#seconds] [FREQ:#frequency]",
@@ -32,9 +32,6 @@ const errDumpFooter = "ERR DUMP payload version or checksum are wrong"
 
 // dumpKey implements DUMP key.
 func dumpKey(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, found := c.Get(c.Args[1])
 	if !found {
 		c.Null()

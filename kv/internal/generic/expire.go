@@ -68,9 +68,6 @@ func parseExpireOptions(c *command.Call) (o value.ExpireOptions, ok bool) {
 
 // persist implements PERSIST key.
 func persist(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, ok := c.Peek(c.Args[1])
 	ok = ok && it.Expiry() != 0
 	if ok {
@@ -79,34 +76,18 @@ func persist(c *command.Call) {
 	c.Yes(ok)
 }
 
-// ttl implements TTL key. The reply is in seconds, rounded.
-func ttl(c *command.Call) { replyTimeLeft(c, 1000, true) }
-
-// pttl implements PTTL key. The reply is in milliseconds.
-func pttl(c *command.Call) { replyTimeLeft(c, 1, true) }
-
-// expireTime implements EXPIRETIME key. The reply is in seconds since the Unix
-// epoch, rounded.
-func expireTime(c *command.Call) { replyTimeLeft(c, 1000, false) }
-
-// pexpireTime implements PEXPIRETIME key. The reply is in milliseconds since
-// the Unix epoch.
-func pexpireTime(c *command.Call) { replyTimeLeft(c, 1, false) }
-
-// replyTimeLeft replies with the time to live of a key, or with its expiry date, in
-// units of the given number of ms. The reply is -1 for a key without expiry and
-// -2 for an absent key.
-func replyTimeLeft(c *command.Call, unit int64, relative bool) {
-	if c.Checking() {
-		return
+// keyTime returns TTL key or one of its relatives, which reply with the time to live or with the date, rounded to
+// units of the given number of ms. The reply is -1 for a key without expiry and -2 for an absent key.
+func keyTime(unit int64, relative bool) func(*command.Call) {
+	return func(c *command.Call) {
+		it, ok := c.Peek(c.Args[1])
+		n := int64(-2)
+		switch {
+		case ok && it.Expiry() == 0:
+			n = -1
+		case ok:
+			n = value.TimeLeft(c, it.Expiry(), unit, relative)
+		}
+		c.Out = resp.AppendInt(c.Out, n)
 	}
-	it, ok := c.Peek(c.Args[1])
-	n := int64(-2)
-	switch {
-	case ok && it.Expiry() == 0:
-		n = -1
-	case ok:
-		n = value.TimeLeft(c, it.Expiry(), unit, relative)
-	}
-	c.Out = resp.AppendInt(c.Out, n)
 }

@@ -14,14 +14,12 @@ import (
 
 // dbsize implements DBSIZE. Expired keys do not count, removed or not.
 func dbsize(c *command.Call) {
-	if !c.Checking() {
-		c.Out = resp.AppendInt(c.Out, int64(countKeys(c)))
-	}
+	c.Out = resp.AppendInt(c.Out, int64(countKeys(c)))
 }
 
 // served implements DISKV.SERVED. In a transaction it names the shards that a command on all keys covers.
 func served(c *command.Call) {
-	if !c.Checking() && c.Spend(work.Shard*shard.Count) {
+	if c.Spend(work.Shard * shard.Count) {
 		c.Out = resp.AppendBulk(c.Out, c.Env.Served())
 	}
 }
@@ -129,9 +127,6 @@ func removeEach(c *command.Call, db *keyspace.Database) {
 // keys implements KEYS pattern. It visits only keys that begin like the
 // pattern, up to its first wildcard.
 func keys(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	pattern := c.Args[1]
 	prefix := literal(pattern)
 	first, last := shard.ID(0), shard.ID(shard.Count-1)
@@ -202,9 +197,6 @@ const randomTries = 16
 
 // randomKey implements RANDOMKEY.
 func randomKey(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if it, ok := randomItem(c); ok {
 		c.Out = resp.AppendBulk(c.Out, it.Key())
 		return

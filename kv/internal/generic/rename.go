@@ -10,9 +10,6 @@ import (
 
 // rename implements RENAME key newkey. The new key has the old time to live.
 func rename(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, found := c.Get(c.Args[1])
 	if !found {
 		c.Fail(command.ErrNoSuchKey)
@@ -24,9 +21,6 @@ func rename(c *command.Call) {
 
 // renameNX implements RENAMENX key newkey.
 func renameNX(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, found := c.Get(c.Args[1])
 	if !found {
 		c.Fail(command.ErrNoSuchKey)

@@ -63,7 +63,7 @@ func selectDatabase(c *command.Call) {
 
 // move implements MOVE key db. The key keeps its time to live.
 func move(c *command.Call) {
-	if c.Checking() || !plain(c, "MOVE") {
+	if !plain(c, "MOVE") {
 		return
 	}
 	to := parseDatabaseAt(c, 2, command.ErrSelectSharded)
@@ -87,7 +87,7 @@ func move(c *command.Call) {
 
 // swapDatabases implements SWAPDB index1 index2.
 func swapDatabases(c *command.Call) {
-	if c.Checking() || !plain(c, "SWAPDB") {
+	if !plain(c, "SWAPDB") {
 		return
 	}
 	var n [2]int

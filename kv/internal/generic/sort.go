@@ -18,11 +18,11 @@ import (
 )
 
 var sortCommands = command.Group("generic", []command.Entry{
-	{Name: "sort", Arity: -2, Flags: command.Write | command.DenyOOM | command.MovableKeys | command.InDangerous, Keys: command.OneKey("RO access, OW update"),
+	{Name: "sort", Arity: -2, Flags: command.Write | command.DenyOOM | command.MovableKeys | command.InDangerous | command.ArityOnly, Keys: command.OneKey("RO access, OW update"),
 		Run: sortElements, Reply: command.ManyValues, Layout: command.SortOptions,
 		Syntax: "@key [BY:/by-pattern] [LIMIT:(#offset #count)] [GET:/get-pattern+] [ASC|DESC] [ALPHA] [STORE:@destination]",
 		Since:  "1.0.0", Complexity: "O(N*log(N))", Summary: "Return or store the elements of a collection in order"},
-	{Name: "sort_ro", Arity: -2, Flags: command.ReadOnly | command.MovableKeys | command.InDangerous, Keys: command.OneKey("RO access"),
+	{Name: "sort_ro", Arity: -2, Flags: command.ReadOnly | command.MovableKeys | command.InDangerous | command.ArityOnly, Keys: command.OneKey("RO access"),
 		Run: sortElements, Reply: command.ManyValues, Layout: command.SortOptions,
 		Syntax: "@key [BY:/by-pattern] [LIMIT:(#offset #count)] [GET:/get-pattern+] [ASC|DESC] [ALPHA]",
 		Since:  "7.0.0", Complexity: "O(N*log(N))", Summary: "SORT without STORE"},
@@ -321,9 +321,6 @@ func (q *sortQuery) results(c *command.Call, elements iter.Seq[[]byte]) iter.Seq
 
 // sortElements implements SORT and SORT_RO key [option ...].
 func sortElements(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	q, ok := parseSortQuery(c)
 	if !ok {
 		return

@@ -25,13 +25,13 @@ var (
 
 var commands = func() []*command.Spec {
 	entries := []command.Entry{
-		{Name: "bf.add", Arity: 3, Flags: grows, Keys: addKey, Run: addOne, Echo: command.AsGiven,
+		{Name: "bf.add", Arity: 3, Flags: grows | command.ArityOnly, Keys: addKey, Run: addOne, Echo: command.AsGiven,
 			Syntax: "@key item", Since: "1.0.0", Complexity: perItem, Summary: "Add an item to a Bloom filter"},
-		{Name: "bf.card", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: readKey, Run: cardinality,
+		{Name: "bf.card", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: readKey, Run: cardinality,
 			Syntax: "@key", Since: "2.4.4", Complexity: "O(1)", Summary: "Count the items that a Bloom filter has taken as new"},
 		{Name: "bf.debug", Arity: 2, Flags: command.ReadOnly, Keys: readKey, Run: debug, Reply: command.OneValue,
 			Syntax: "@key", Since: "1.0.0", Complexity: "O(N) for N layers", Summary: "Describe the layers of a Bloom filter"},
-		{Name: "bf.exists", Arity: 3, Flags: command.ReadOnly, Keys: readKey, Run: exists,
+		{Name: "bf.exists", Arity: 3, Flags: command.ReadOnly | command.ArityOnly, Keys: readKey, Run: exists,
 			Syntax: "@key item", Since: "1.0.0", Complexity: perItem, Summary: "Ask whether a Bloom filter may have an item"},
 		{Name: "bf.info", Arity: -2, Flags: command.ReadOnly | command.Fast, Keys: readKey, Run: info, ShapeOf: infoShape,
 			Syntax: "@key [CAPACITY|SIZE|FILTERS|ITEMS|EXPANSION|ERROR|TIGHTENING|MAXSCALEDCAPACITY]", Since: "1.0.0", Complexity: "O(1)", Summary: "Describe a Bloom filter"},
@@ -40,9 +40,9 @@ var commands = func() []*command.Spec {
 			Since:  "1.0.0", Complexity: perItem, Summary: "Add items to a Bloom filter, and create it with options"},
 		{Name: "bf.loadchunk", Arity: 4, Flags: grows, Keys: command.OneKey("RW update"), Run: loadChunk, Echo: command.AsGiven,
 			Syntax: "@key #iterator data", Since: "1.0.0", Complexity: "O(N) for N bytes", Summary: "Restore a part of a Bloom filter"},
-		{Name: "bf.madd", Arity: -3, Flags: grows, Keys: addKey, Run: addMany, Reply: command.OneValue, Echo: command.AsGiven,
+		{Name: "bf.madd", Arity: -3, Flags: grows | command.ArityOnly, Keys: addKey, Run: addMany, Reply: command.OneValue, Echo: command.AsGiven,
 			Syntax: "@key item...", Since: "1.0.0", Complexity: perItem, Summary: "Add items to a Bloom filter"},
-		{Name: "bf.mexists", Arity: -3, Flags: command.ReadOnly, Keys: readKey, Run: exists, Reply: command.OneValue,
+		{Name: "bf.mexists", Arity: -3, Flags: command.ReadOnly | command.ArityOnly, Keys: readKey, Run: exists, Reply: command.OneValue,
 			Syntax: "@key item...", Since: "1.0.0", Complexity: perItem, Summary: "Ask whether a Bloom filter may have items"},
 		{Name: "bf.reserve", Arity: -4, Flags: grows | command.Fast, Keys: command.OneKey("RW insert"), Run: reserve, Echo: command.AsGiven,
 			Syntax: "@key %error_rate #capacity [EXPANSION:#expansion] [NONSCALING]", Since: "1.0.0", Complexity: "O(N) for a capacity of N", Summary: "Create an empty Bloom filter"},
@@ -161,9 +161,6 @@ func (f *filter) ensure(s shape) bool {
 
 // addOne implements BF.ADD key item.
 func addOne(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if f := open(c); f.ensure(defaultShape) {
 		f.answer(c.Args[2])
 		f.save(eventAdd)
@@ -207,9 +204,6 @@ func (f *filter) addAll(items [][]byte) {
 
 // addMany implements BF.MADD key item [item ...].
 func addMany(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if f := open(c); f.ensure(defaultShape) {
 		f.addAll(c.Args[2:])
 	}
@@ -281,9 +275,6 @@ func withoutValkeyOptions(c *command.Call, _ []byte) [][]byte {
 
 // exists implements BF.EXISTS key item and BF.MEXISTS key item [item ...]. A key of another type has no items.
 func exists(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	v := draft.Collection{C: c}
 	if it, found := c.Get(c.Args[1]); found && it.Kind() == keyspace.TypeBloom {
 		v = draft.Of(c, it)
@@ -299,9 +290,7 @@ func exists(c *command.Call) {
 
 // cardinality implements BF.CARD key.
 func cardinality(c *command.Call) {
-	if !c.Checking() {
-		c.Number(int(open(c).items))
-	}
+	c.Number(int(open(c).items))
 }
 
 // existing returns the filter of the first key. It returns nil if the call is a check, or has failed.

@@ -13,23 +13,23 @@ import (
 )
 
 var hashCommands = command.Group("hash", []command.Entry{
-	{Name: "hdel", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: hdel, Idle: command.InAnyForm,
+	{Name: "hdel", Arity: -3, Flags: command.Write | command.Fast | command.ArityOnly, Keys: command.OneKey("RW delete"), Run: hdel, Idle: command.InAnyForm,
 		Syntax: "@key field...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Remove fields of a hash"},
-	{Name: "hexists", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: hexists,
+	{Name: "hexists", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: hexists,
 		Syntax: "@key field", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Report whether a hash has a field"},
-	{Name: "hget", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: hget, Reply: command.OneValue,
+	{Name: "hget", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: hget, Reply: command.OneValue,
 		Syntax: "@key field", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Return the value of a field"},
-	{Name: "hgetall", Arity: 2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: wholeHash(true, true), Reply: command.ManyValues,
+	{Name: "hgetall", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: wholeHash(true, true), Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output_order", Since: "2.0.0", Complexity: "O(N)", Summary: "Return all fields with their values"},
 	{Name: "hincrby", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: hincrBy,
 		Syntax: "@key field #increment", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Add an integer to a field"},
 	{Name: "hincrbyfloat", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: hincrByFloat,
 		Syntax: "@key field %increment", Since: "2.6.0", Complexity: "O(log(N))", Summary: "Add a fraction to a field"},
-	{Name: "hkeys", Arity: 2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: wholeHash(true, false), Reply: command.ManyValues,
+	{Name: "hkeys", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: wholeHash(true, false), Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output_order", Since: "2.0.0", Complexity: "O(N)", Summary: "Return all fields"},
-	{Name: "hlen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: hlen,
+	{Name: "hlen", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: hlen,
 		Syntax: "@key", Since: "2.0.0", Complexity: "O(1)", Summary: "Count the fields"},
-	{Name: "hmget", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: hget, Reply: command.ValuePerKey,
+	{Name: "hmget", Arity: -3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: hget, Reply: command.ValuePerKey,
 		Syntax: "@key field...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Return the values of several fields"},
 	{Name: "hmset", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW update"), Run: hset,
 		Syntax: "@key (field value)...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Set fields, and answer OK"},
@@ -42,11 +42,11 @@ var hashCommands = command.Group("hash", []command.Entry{
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M visited fields.", Summary: "Return the next fields after a cursor"},
 	{Name: "hset", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW update"), Run: hset,
 		Syntax: "@key (field value)...", Since: "2.0.0", Complexity: "O(log(N)) for each field.", Summary: "Set fields, and count the new ones"},
-	{Name: "hsetnx", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: hsetNX, Idle: command.InAnyForm,
+	{Name: "hsetnx", Arity: 4, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"), Run: hsetNX, Idle: command.InAnyForm,
 		Syntax: "@key field value", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Set an absent field"},
-	{Name: "hstrlen", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: hstrlen,
+	{Name: "hstrlen", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: hstrlen,
 		Syntax: "@key field", Since: "3.2.0", Complexity: "O(log(N))", Summary: "Return the length of a field's value"},
-	{Name: "hvals", Arity: 2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: wholeHash(false, true), Reply: command.ManyValues,
+	{Name: "hvals", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: wholeHash(false, true), Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output_order", Since: "2.0.0", Complexity: "O(N)", Summary: "Return all values"},
 })
 
@@ -72,50 +72,39 @@ func hset(c *command.Call) {
 
 // hsetNX implements HSETNX key field value.
 func hsetNX(c *command.Call) {
-	if !c.Checking() {
-		h := draft.OpenHash(c, c.Args[1])
-		h.InPlace()
-		added := false
-		if !h.Has(c.Args[2]) {
-			added = h.Put(c.Args[2], c.Args[3], 0)
-		}
-		c.Yes(added)
-		h.Save("hset")
+	h := draft.OpenHash(c, c.Args[1])
+	h.InPlace()
+	added := false
+	if !h.Has(c.Args[2]) {
+		added = h.Put(c.Args[2], c.Args[3], 0)
 	}
+	c.Yes(added)
+	h.Save("hset")
 }
 
 // hdel implements HDEL key field ...
 func hdel(c *command.Call) {
-	if !c.Checking() {
-		h := draft.OpenHash(c, c.Args[1])
-		h.InPlace()
-		removed := h.RemoveAll(c.Args[2:])
-		h.Save("hdel")
-		c.Number(removed)
-	}
+	h := draft.OpenHash(c, c.Args[1])
+	h.InPlace()
+	removed := h.RemoveAll(c.Args[2:])
+	h.Save("hdel")
+	c.Number(removed)
 }
 
 // hexists implements HEXISTS key field.
 func hexists(c *command.Call) {
-	if !c.Checking() {
-		h := draft.OpenHash(c, c.Args[1])
-		c.Yes(h.Has(c.Args[2]))
-	}
+	h := draft.OpenHash(c, c.Args[1])
+	c.Yes(h.Has(c.Args[2]))
 }
 
 // hlen implements HLEN key.
 func hlen(c *command.Call) {
-	if !c.Checking() {
-		h := draft.OpenHash(c, c.Args[1])
-		c.Number(h.Len())
-	}
+	h := draft.OpenHash(c, c.Args[1])
+	c.Number(h.Len())
 }
 
 // hget implements HGET key field and HMGET key field ...
 func hget(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	h := draft.OpenHash(c, c.Args[1])
 	if c.Spec.Name == "hmget" {
 		c.Array(len(c.Args) - 2)
@@ -131,19 +120,14 @@ func hget(c *command.Call) {
 
 // hstrlen implements HSTRLEN key field.
 func hstrlen(c *command.Call) {
-	if !c.Checking() {
-		h := draft.OpenHash(c, c.Args[1])
-		value, _ := h.Get(c.Args[2])
-		c.Number(len(value))
-	}
+	h := draft.OpenHash(c, c.Args[1])
+	value, _ := h.Get(c.Args[2])
+	c.Number(len(value))
 }
 
 // wholeHash returns HGETALL, HKEYS or HVALS key.
 func wholeHash(fields, values bool) func(*command.Call) {
 	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
 		stored := draft.OpenHash(c, c.Args[1])
 		h := stored.Live()
 		if fields && values {

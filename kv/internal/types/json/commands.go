@@ -37,7 +37,7 @@ var commands = specs([]command.Entry{
 	{Name: "json.clear", Arity: -2, Flags: shrinks, Keys: editKey, Run: clearValues,
 		Syntax: "@key [path]", Since: "2.0.0", Complexity: perValue, Summary: "Empty arrays and objects, and set numbers to 0"},
 	{Name: "json.debug", Arity: -2, Since: "1.0.0", Complexity: "Depends on subcommand.", Summary: "Inspect documents", Subcommands: specs([]command.Entry{
-		{Name: "help", Arity: 2, Flags: reads, Run: debugHelp, Reply: command.OneValue,
+		{Name: "help", Arity: 2, Flags: reads | command.ArityOnly, Run: debugHelp, Reply: command.OneValue,
 			Since: "1.0.0", Complexity: "O(1)", Summary: "Describe the subcommands"},
 		{Name: "memory", Arity: -3, Flags: reads, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RO"}, Run: debugMemory, Reply: command.OneValue,
 			Syntax: "@key [path]", Since: "1.0.0", Complexity: perValue, Summary: "Return the bytes that values take"},
@@ -50,7 +50,7 @@ var commands = specs([]command.Entry{
 		Syntax: "@key [INDENT:indent] [NEWLINE:newline] [SPACE:space] [path...]", Since: "1.0.0", Complexity: perValue, Summary: "Return values as JSON text"},
 	{Name: "json.merge", Arity: 4, Flags: grows, Keys: command.OneKey("RW update"), Run: merge,
 		Syntax: "@key path value", Since: "2.6.0", Complexity: perValue, Summary: "Apply a merge patch of RFC 7396 to values"},
-	{Name: "json.mget", Arity: -3, Flags: reads, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RO access"}, Run: getMany, Reply: command.ValuePerKey,
+	{Name: "json.mget", Arity: -3, Flags: reads | command.ArityOnly, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RO access"}, Run: getMany, Reply: command.ValuePerKey,
 		Syntax: "@key... path", Since: "1.0.0", Complexity: perValue, Summary: "Return the values at a path of several documents"},
 	{Name: "json.mset", Arity: -4, Flags: grows, Keys: command.Keys{First: 1, Last: -1, Step: 3, Use: "RW update"}, Run: setMany,
 		Syntax: "(@key path value)...", Since: "2.6.0", Complexity: perValue, Summary: "Set values of several documents"},

@@ -114,9 +114,6 @@ func replyPaths(c *command.Call, root jsondoc.Node, style jsondoc.Style, texts [
 
 // getMany implements JSON.MGET key [key ...] path.
 func getMany(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	keys := c.Args[1 : len(c.Args)-1]
 	path := compile(c, c.Args[len(c.Args)-1])
 	if path == nil {
@@ -376,8 +373,6 @@ func debugMemory(c *command.Call) {
 
 // debugHelp implements JSON.DEBUG HELP.
 func debugHelp(c *command.Call) {
-	if !c.Checking() {
-		c.Array(2)
-		c.Texts("MEMORY <key> [path] - reports memory usage", "HELP                - this message")
-	}
+	c.Array(2)
+	c.Texts("MEMORY <key> [path] - reports memory usage", "HELP                - this message")
 }

@@ -132,11 +132,9 @@ func smallSetOf(b *draft.Combination, key []byte) draft.Dictionary {
 // combineSets returns a command such as SUNION key ... or SUNIONSTORE destination key ...
 func combineSets(operation draft.Operation) func(*command.Call) {
 	return func(c *command.Call) {
-		switch {
-		case c.Checking():
-		case c.Spec.IsWrite():
+		if c.Spec.IsWrite() {
 			storeSets(openSets(c, operation, c.Args[2:]))
-		default:
+		} else {
 			replySets(openSets(c, operation, c.Args[1:]))
 		}
 	}

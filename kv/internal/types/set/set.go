@@ -12,34 +12,34 @@ import (
 )
 
 var setCommands = command.Group("set", []command.Entry{
-	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: sadd, Idle: command.InAnyForm,
+	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"), Run: sadd, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Add members, and count the new ones"},
 	{Name: "scard", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeSet),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the members"},
-	{Name: "sdiff", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
+	{Name: "sdiff", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
 		Run: combineSets(draft.Difference), Reply: command.ManyValues,
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*K*log(M)) for N members of the first of K sets.", Summary: "Return the difference of sets"},
-	{Name: "sdiffstore", Arity: -3, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
+	{Name: "sdiffstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
 		Run:    combineSets(draft.Difference),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SDIFF.", Summary: "Store the difference of sets"},
-	{Name: "sinter", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
+	{Name: "sinter", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
 		Run: combineSets(draft.Intersection), Reply: command.ManyValues,
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*K*log(M)) for N members of the smallest of K sets.", Summary: "Return the intersection of sets"},
 	{Name: "sintercard", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
 		Run: sinterCard, Layout: command.Counted,
 		Syntax: "#numkeys @key... [LIMIT:#limit]", Since: "7.0.0", Complexity: "That of SINTER.", Summary: "Count the intersection of sets"},
-	{Name: "sinterstore", Arity: -3, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW update, RO access"},
+	{Name: "sinterstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW update, RO access"},
 		Run:    combineSets(draft.Intersection),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SINTER.", Summary: "Store the intersection of sets"},
-	{Name: "sismember", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: sisMember,
+	{Name: "sismember", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: sisMember,
 		Syntax: "@key member", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Report whether a set has a member"},
-	{Name: "smembers", Arity: 2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: smembers, Reply: command.ManyValues,
+	{Name: "smembers", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: smembers, Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output_order", Since: "1.0.0", Complexity: "O(N)", Summary: "Return all members"},
-	{Name: "smismember", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: smisMember,
+	{Name: "smismember", Arity: -3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: smisMember,
 		Syntax: "@key member...", Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Report which members a set has"},
-	{Name: "smove", Arity: 4, Flags: command.Write | command.Fast | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "smove", Arity: 4, Flags: command.Write | command.Fast | command.Pops | command.ArityOnly, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: smove, Idle: command.InAnyForm,
 		Syntax: "@source @destination member", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Move a member between sets"},
 	{Name: "spop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
@@ -49,25 +49,22 @@ var setCommands = command.Group("set", []command.Entry{
 	{Name: "srandmember", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
 		Run: srandMember, Reply: command.ManyWithCount,
 		Syntax: "@key [#count]", Tips: "nondeterministic_output", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Return random members"},
-	{Name: "srem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: srem, Idle: command.InAnyForm,
+	{Name: "srem", Arity: -3, Flags: command.Write | command.Fast | command.ArityOnly, Keys: command.OneKey("RW delete"), Run: srem, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Remove members"},
 	{Name: "sscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: value.ScanDictionary(keyspace.TypeSet, compact), Reply: command.ManyValues,
 		Syntax: "@key #cursor [MATCH:/pattern] [COUNT:#count]", Tips: "nondeterministic_output",
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M visited members.", Summary: "Return the next members after a cursor"},
-	{Name: "sunion", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
+	{Name: "sunion", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
 		Run: combineSets(draft.Union), Reply: command.ManyValues,
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Return the union of sets"},
-	{Name: "sunionstore", Arity: -3, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
+	{Name: "sunionstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
 		Run:    combineSets(draft.Union),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SUNION.", Summary: "Store the union of sets"},
 })
 
 // sadd implements SADD key member ...
 func sadd(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
 	s.InPlace()
 	c.Number(s.PutAll(c.Args[2:]))
@@ -77,9 +74,7 @@ func sadd(c *command.Call) {
 
 // smembers implements SMEMBERS key.
 func smembers(c *command.Call) {
-	if !c.Checking() {
-		replyMembers(c, draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet))
-	}
+	replyMembers(c, draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet))
 }
 
 // replyMembers appends a set.
@@ -92,28 +87,21 @@ func replyMembers(c *command.Call, s draft.Dictionary) {
 
 // srem implements SREM key member ...
 func srem(c *command.Call) {
-	if !c.Checking() {
-		s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
-		s.InPlace()
-		removed := s.RemoveAll(c.Args[2:])
-		s.Save("srem")
-		c.Number(removed)
-	}
+	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	s.InPlace()
+	removed := s.RemoveAll(c.Args[2:])
+	s.Save("srem")
+	c.Number(removed)
 }
 
 // sisMember implements SISMEMBER key member.
 func sisMember(c *command.Call) {
-	if !c.Checking() {
-		s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
-		c.Yes(s.Has(c.Args[2]))
-	}
+	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	c.Yes(s.Has(c.Args[2]))
 }
 
 // smisMember implements SMISMEMBER key member ...
 func smisMember(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
 	c.Array(len(c.Args) - 2)
 	for i := 2; i < len(c.Args) && c.Going(); i++ {
@@ -123,9 +111,6 @@ func smisMember(c *command.Call) {
 
 // smove implements SMOVE source destination member.
 func smove(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	from, member := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet), c.Args[3]
 	if !from.Existed || bytes.Equal(c.Args[1], c.Args[2]) {
 		c.Yes(from.Has(member))

@@ -10,7 +10,7 @@ import (
 )
 
 var bitmapCommands = command.Group("bitmap", []command.Entry{
-	{Name: "bitcount", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: bitCount,
+	{Name: "bitcount", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: bitCount,
 		Syntax: "@key [#start [#end [BYTE|BIT]]]", Since: "2.6.0", Complexity: "O(N)", Summary: "Count the ones in a range of a string"},
 	{Name: "bitfield", Arity: -2, Flags: command.Write | command.DenyOOM | command.FieldOperations, Keys: command.OneKey("RW access update variable_flags"),
 		Run: bitField, Echo: command.AsGiven,
@@ -151,9 +151,6 @@ func openBits(c *command.Call, ifAbsent int, parse func() (bitSpan, bool)) (it k
 
 // bitCount implements BITCOUNT key [start [end [BYTE | BIT]]].
 func bitCount(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, s, ok := openBits(c, 0, func() (bitSpan, bool) {
 		if c.Has(release.OpenBitRanges) {
 			return parseBitSpan(c, 2)

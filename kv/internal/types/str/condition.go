@@ -68,9 +68,6 @@ func digestOf(c *command.Call, it keyspace.Item) uint64 {
 
 // digest implements DIGEST key.
 func digest(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if it, found := c.GetString(c.Args[1]); found {
 		c.Texts(fmt.Sprintf("%016x", digestOf(c, it)))
 	} else {
@@ -80,14 +77,12 @@ func digest(c *command.Call) {
 
 // delIfEqual implements DELIFEQ key value.
 func delIfEqual(c *command.Call) {
-	if !c.Checking() {
-		old, found := c.GetString(c.Args[1])
-		deleted := false
-		if found && c.Equals(old, c.Args[2]) {
-			deleted = c.Del(c.Args[1])
-		}
-		c.Yes(deleted)
+	old, found := c.GetString(c.Args[1])
+	deleted := false
+	if found && c.Equals(old, c.Args[2]) {
+		deleted = c.Del(c.Args[1])
 	}
+	c.Yes(deleted)
 }
 
 // delEx implements DELEX key [IFEQ value | IFNE value | IFDEQ digest | IFDNE digest]. As in Redis,

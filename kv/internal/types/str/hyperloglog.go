@@ -12,14 +12,14 @@ import (
 )
 
 var hyperLogLogCommands = command.Group("hyperloglog", []command.Entry{
-	{Name: "pfadd", Arity: -2, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"), Run: pfAdd, Echo: command.AsGiven, Idle: command.InAnyForm,
+	{Name: "pfadd", Arity: -2, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"), Run: pfAdd, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key [element...]", Since: "2.8.9", Complexity: "O(1) for each element.", Summary: "Add elements to a HyperLogLog"},
-	{Name: "pfcount", Arity: -2, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW access"}, Run: pfCount,
+	{Name: "pfcount", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW access"}, Run: pfCount,
 		Syntax: "@key...", Since: "2.8.9", Complexity: "O(1) for each key.", Summary: "Estimate the number of distinct elements"},
-	{Name: "pfdebug", Arity: 3, Flags: command.Write | command.DenyOOM | command.Admin, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RW access"},
+	{Name: "pfdebug", Arity: 3, Flags: command.Write | command.DenyOOM | command.Admin | command.ArityOnly, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RW access"},
 		Run: pfDebug, Reply: command.OneValue,
 		Syntax: "subcommand @key", Since: "2.8.9", Complexity: "O(1)", Summary: "Show or change the encoding of a HyperLogLog"},
-	{Name: "pfmerge", Arity: -2, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW access insert, RO access"},
+	{Name: "pfmerge", Arity: -2, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW access insert, RO access"},
 		Run:    pfMerge,
 		Syntax: "@destkey [@sourcekey...]", Since: "2.8.9", Complexity: "O(1) for each key.", Summary: "Add the elements of HyperLogLogs to the first one"},
 })
@@ -91,9 +91,6 @@ func sparseLimit(c *command.Call) int { return int(min(c.Settings.HllSparseBytes
 
 // pfAdd implements PFADD key [element ...].
 func pfAdd(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	s, ok := openSketch(c, c.Args[1])
 	if !ok {
 		return
@@ -186,9 +183,6 @@ func patchDense(c *command.Call, s sketch) (changed bool) {
 
 // pfCount implements PFCOUNT key ... It is a read, so it never stores its result.
 func pfCount(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if len(c.Args) == 2 {
 		if s, ok := openSketch(c, c.Args[1]); ok {
 			countOne(c, s)
@@ -261,9 +255,6 @@ func countWork(c *command.Call) int { return max(c.Prices().Registers, 7<<10) }
 
 // pfMerge implements PFMERGE destination [source ...].
 func pfMerge(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	var union hll.Registers
 	var destination sketch
 	sparseLimit := sparseLimit(c)
@@ -290,9 +281,6 @@ func pfMerge(c *command.Call) {
 
 // pfDebug implements PFDEBUG ENCODING | DECODE | TODENSE | GETREG key, and PFDEBUG SIMD ON | OFF.
 func pfDebug(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if command.Is(c.Args[1], "SIMD") && c.Has(release.ValkeyErrors) {
 		if command.Is(c.Args[2], "ON") || command.Is(c.Args[2], "OFF") {
 			c.Out = resp.AppendSimple(c.Out, "disabled") // as in a Valkey that was built without it

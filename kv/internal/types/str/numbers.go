@@ -11,16 +11,12 @@ import (
 
 // incr implements INCR key.
 func incr(c *command.Call) {
-	if !c.Checking() {
-		addInteger(c, 1)
-	}
+	addInteger(c, 1)
 }
 
 // decr implements DECR key.
 func decr(c *command.Call) {
-	if !c.Checking() {
-		addInteger(c, -1)
-	}
+	addInteger(c, -1)
 }
 
 // incrBy implements INCRBY key increment.

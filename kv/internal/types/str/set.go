@@ -198,9 +198,6 @@ func getSet(c *command.Call) {
 
 // getDel implements GETDEL key.
 func getDel(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	old, found := c.GetString(c.Args[1])
 	c.Bulk(old, found)
 	c.Del(c.Args[1])

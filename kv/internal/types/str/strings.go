@@ -10,11 +10,11 @@ import (
 const comparisonSyntax = "IFEQ:comparison-value|IFNE:comparison-value|IFDEQ:digest|IFDNE:digest"
 
 var stringCommands = command.Group("string", []command.Entry{
-	{Name: "append", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"),
+	{Name: "append", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"),
 		Run: appendValue, Echo: command.AsGiven,
 		Syntax: "@key value",
 		Since:  "2.0.0", Complexity: "O(1) amortized. O(N) when the value of length N has to be copied.", Summary: "Append a value to a key"},
-	{Name: "decr", Arity: 2, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: decr,
+	{Name: "decr", Arity: 2, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW access update"), Run: decr,
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Decrement the integer value of a key by one"},
 	{Name: "decrby", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: decrBy,
 		Syntax: "@key #decrement", Since: "1.0.0", Complexity: "O(1)", Summary: "Decrement the integer value of a key by the given number"},
@@ -22,13 +22,13 @@ var stringCommands = command.Group("string", []command.Entry{
 		Run: delEx, Level: release.ValueConditions,
 		Syntax: "@key [" + comparisonSyntax + "]",
 		Since:  "8.4.0", Complexity: "O(N) for a value of length N.", Summary: "Delete a key if its value or digest meets a condition"},
-	{Name: "delifeq", Arity: 3, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"), Run: delIfEqual, Idle: command.InAnyForm,
+	{Name: "delifeq", Arity: 3, Flags: command.Write | command.Fast | command.Pops | command.ArityOnly, Keys: command.OneKey("RW access delete"), Run: delIfEqual, Idle: command.InAnyForm,
 		Syntax: "@key value", Since: "9.0.0", Complexity: "O(1)", Summary: "Delete a key if it has the given value"},
-	{Name: "digest", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: digest, Level: release.ValueConditions,
+	{Name: "digest", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: digest, Level: release.ValueConditions,
 		Syntax: "@key", Since: "8.4.0", Complexity: "O(N) for a value of length N.", Summary: "Return the XXH3 hash of a value"},
-	{Name: "get", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: get, Reply: command.OneValue,
+	{Name: "get", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: get, Reply: command.OneValue,
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Get the value of a key"},
-	{Name: "getdel", Arity: 2, Flags: command.Write | command.Fast | command.Pops | command.ReturnsOld, Keys: command.OneKey("RW access delete"),
+	{Name: "getdel", Arity: 2, Flags: command.Write | command.Fast | command.Pops | command.ReturnsOld | command.ArityOnly, Keys: command.OneKey("RW access delete"),
 		Run: getDel, Reply: command.OneValue, Idle: command.InAnyForm,
 		Syntax: "@key", Since: "6.2.0", Complexity: "O(1)", Summary: "Get the value of a key and delete the key"},
 	{Name: "getex", Arity: -2, Flags: command.Write | command.Fast | command.ReturnsOld, Keys: command.OneKey("RW access update"),
@@ -41,7 +41,7 @@ var stringCommands = command.Group("string", []command.Entry{
 	{Name: "getset", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast | command.ReturnsOld, Keys: command.OneKey("RW access update"),
 		Run: getSet, Reply: command.OneValue,
 		Syntax: "@key value", Since: "1.0.0", Complexity: "O(1)", Summary: "Set the string value of a key and return its old value"},
-	{Name: "incr", Arity: 2, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: incr,
+	{Name: "incr", Arity: 2, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW access update"), Run: incr,
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Increment the integer value of a key by one"},
 	{Name: "incrby", Arity: 3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW access update"), Run: incrBy,
 		Syntax: "@key #increment", Since: "1.0.0", Complexity: "O(1)", Summary: "Increment the integer value of a key by the given amount"},
@@ -54,7 +54,7 @@ var stringCommands = command.Group("string", []command.Entry{
 	{Name: "lcs", Arity: -3, Flags: command.ReadOnly, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RO access"}, Run: lcs, Reply: command.OneValue,
 		Syntax: "@key1 @key2 [LEN] [IDX] [MINMATCHLEN:#min-match-len] [WITHMATCHLEN]",
 		Since:  "7.0.0", Complexity: "O(N*M) where N and M are the lengths of the values.", Summary: "Find longest common substring"},
-	{Name: "mget", Arity: -2, Flags: command.ReadOnly | command.Fast, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
+	{Name: "mget", Arity: -2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
 		Run: mget, Reply: command.ValuePerKey,
 		Syntax: "@key...", Tips: "request_policy:multi_shard",
 		Since: "1.0.0", Complexity: "O(N) where N is the number of keys to retrieve.", Summary: "Get the values of all the given keys"},
@@ -81,7 +81,7 @@ var stringCommands = command.Group("string", []command.Entry{
 	{Name: "setrange", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: setRange, Echo: command.AsGiven,
 		Syntax: "@key #offset value",
 		Since:  "2.2.0", Complexity: "O(M) where M is the length of the new value.", Summary: "Overwrite part of a string at key starting at the specified offset"},
-	{Name: "strlen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: strlen,
+	{Name: "strlen", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: strlen,
 		Syntax: "@key", Since: "2.2.0", Complexity: "O(1)", Summary: "Get the length of the value stored in a key"},
 	{Name: "substr", Arity: 4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: getRange, Reply: command.OneValue,
 		Syntax: "@key #start #end",
@@ -90,18 +90,12 @@ var stringCommands = command.Group("string", []command.Entry{
 
 // get implements GET key.
 func get(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	it, ok := c.GetString(c.Args[1])
 	c.Bulk(it, ok)
 }
 
 // strlen implements STRLEN key.
 func strlen(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	n := 0
 	if it, ok := c.GetString(c.Args[1]); ok {
 		n = it.ValueLen()
@@ -111,9 +105,6 @@ func strlen(c *command.Call) {
 
 // mget implements MGET key ... A value of another type counts as absent.
 func mget(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	c.Out = resp.AppendArray(c.Out, len(c.Args)-1)
 	for i, key := range c.Args[1:] {
 		c.Ahead(1+i, 1)
@@ -125,9 +116,6 @@ func mget(c *command.Call) {
 
 // appendValue implements APPEND key value.
 func appendValue(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	key, more := c.Args[1], c.Args[2]
 	it, ok := c.GetString(key)
 	n := it.ValueLen() + len(more)

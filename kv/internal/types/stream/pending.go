@@ -20,9 +20,6 @@ func idleSince(c *command.Call, date int64) int64 { return max(presentDate(c)-da
 
 // xack implements XACK key group id ...
 func xack(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	g := openStream(c, c.Args[1]).findGroup(c.Args[2])
 	if g == nil {
 		c.Number(0)

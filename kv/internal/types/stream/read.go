@@ -14,9 +14,7 @@ import (
 
 // xlen implements XLEN key.
 func xlen(c *command.Call) {
-	if !c.Checking() {
-		c.Number(openStream(c, c.Args[1]).length)
-	}
+	c.Number(openStream(c, c.Args[1]).length)
 }
 
 // xrange returns XRANGE key start end [COUNT count], or XREVRANGE with exchanged bounds.

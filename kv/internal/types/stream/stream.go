@@ -14,7 +14,7 @@ import (
 )
 
 var streamCommands = command.Group("stream", []command.Entry{
-	{Name: "xack", Arity: -4, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xack, Idle: command.InAnyForm,
+	{Name: "xack", Arity: -4, Flags: command.Write | command.Fast | command.ArityOnly, Keys: command.OneKey("RW update"), Run: xack, Idle: command.InAnyForm,
 		Syntax: "@key group id...", Since: "5.0.0", Complexity: "O(log(N)) for each ID.", Summary: "Acknowledge pending entries"},
 	{Name: "xackdel", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update delete"),
 		Run: xackDel, Reply: command.ValuePerKey, Level: release.StreamReferences,
@@ -33,7 +33,7 @@ var streamCommands = command.Group("stream", []command.Entry{
 	{Name: "xclaim", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xclaim, Reply: command.ValuePerKey,
 		Syntax: "@key group consumer min-idle-time id... [IDLE:#ms] [TIME:^unix-time-milliseconds] [RETRYCOUNT:#count] [FORCE] [JUSTID] [LASTID:lastid]", Tips: "nondeterministic_output",
 		Since: "5.0.0", Complexity: "O(log(N)) for each ID.", Summary: "Give pending entries to a consumer"},
-	{Name: "xdel", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: xdel,
+	{Name: "xdel", Arity: -3, Flags: command.Write | command.Fast | command.ArityOnly, Keys: command.OneKey("RW delete"), Run: xdel,
 		Syntax: "@key id...", Since: "5.0.0", Complexity: "O(log(N)) for each ID.", Summary: "Remove entries by their IDs"},
 	{Name: "xdelex", Arity: -5, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"),
 		Run: xdelEx, Reply: command.ValuePerKey, Level: release.StreamReferences,
@@ -46,7 +46,7 @@ var streamCommands = command.Group("stream", []command.Entry{
 		Syntax: "@key pid iid stream-id [KEEPREF]", Since: "8.6.2", Complexity: "O(log(N))", Summary: "Give an entry to an idempotent producer"},
 	{Name: "xinfo", Arity: -2, Subcommands: xinfoSubcommands,
 		Since: "5.0.0", Complexity: "Depends on subcommand.", Summary: "A container for commands that describe streams"},
-	{Name: "xlen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: xlen,
+	{Name: "xlen", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: xlen,
 		Syntax: "@key", Since: "5.0.0", Complexity: "O(log(N))", Summary: "Count the entries"},
 	{Name: "xnack", Arity: -7, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: xnack, Level: release.ReleasedEntries,
 		Syntax: "@key group (SILENT|FAIL|FATAL) IDS:(#numids id...) [RETRYCOUNT:#count] [FORCE]",

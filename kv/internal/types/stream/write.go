@@ -224,9 +224,6 @@ func (s *streamDraft) add(m stream.Message, fields [][]byte, o *trimOptions) {
 
 // xdel implements XDEL key id ...
 func xdel(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	s := openStream(c, c.Args[1])
 	if !s.Existed {
 		c.Number(0)

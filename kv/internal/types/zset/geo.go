@@ -27,30 +27,30 @@ var geoCommands = command.Group("geo", []command.Entry{
 		Since:  "3.2.0", Complexity: "O(log(N)) for each member.", Summary: "Set the positions of members"},
 	{Name: "geodist", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: geoDist,
 		Syntax: "@key member1 member2 [M|KM|FT|MI]", Since: "3.2.0", Complexity: "O(log(N))", Summary: "Measure the way between two members"},
-	{Name: "geohash", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: eachPosition(geohash),
+	{Name: "geohash", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: eachPosition(geohash),
 		Syntax: "@key [member...]", Since: "3.2.0", Complexity: "O(log(N)) for each member.", Summary: "Return positions as geohash texts"},
-	{Name: "geopos", Arity: -2, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
+	{Name: "geopos", Arity: -2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"),
 		Run: eachPosition(coordinates), Reply: command.OneValue, Shape: command.NullArrays,
 		Syntax: "@key [member...]", Since: "3.2.0", Complexity: "O(log(N)) for each member.", Summary: "Return positions as coordinates"},
-	{Name: "georadius", Arity: -6, Flags: command.Write | command.DenyOOM | command.MovableKeys, Keys: command.OneKey("RO access, OW update"),
+	{Name: "georadius", Arity: -6, Flags: command.Write | command.DenyOOM | command.MovableKeys | command.ArityOnly, Keys: command.OneKey("RO access, OW update"),
 		Run: geoSearch(aroundPoint), Reply: command.ManyValues, Layout: command.StoreOptions,
 		Syntax: "@key %longitude %latitude " + aroundSyntax + " [STORE:@storekey|STOREDIST:@storedistkey]",
 		Since:  "3.2.0", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "Find the members around a point"},
-	{Name: "georadius_ro", Arity: -6, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: geoSearch(aroundPoint), Reply: command.ManyValues,
+	{Name: "georadius_ro", Arity: -6, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: geoSearch(aroundPoint), Reply: command.ManyValues,
 		Syntax: "@key %longitude %latitude " + aroundSyntax,
 		Since:  "3.2.10", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "GEORADIUS without STORE"},
-	{Name: "georadiusbymember", Arity: -5, Flags: command.Write | command.DenyOOM | command.MovableKeys, Keys: command.OneKey("RO access, OW update"),
+	{Name: "georadiusbymember", Arity: -5, Flags: command.Write | command.DenyOOM | command.MovableKeys | command.ArityOnly, Keys: command.OneKey("RO access, OW update"),
 		Run: geoSearch(aroundMember), Reply: command.ManyValues, Layout: command.StoreOptions,
 		Syntax: "@key member " + aroundSyntax + " [STORE:@storekey|STOREDIST:@storedistkey]",
 		Since:  "3.2.0", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "Find the members around a member"},
-	{Name: "georadiusbymember_ro", Arity: -5, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
+	{Name: "georadiusbymember_ro", Arity: -5, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"),
 		Run: geoSearch(aroundMember), Reply: command.ManyValues,
 		Syntax: "@key member " + aroundSyntax,
 		Since:  "3.2.10", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "GEORADIUSBYMEMBER without STORE"},
-	{Name: "geosearch", Arity: -7, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: geoSearch(areaInOptions), Reply: command.ManyValues,
+	{Name: "geosearch", Arity: -7, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: geoSearch(areaInOptions), Reply: command.ManyValues,
 		Syntax: "@key " + areaSyntax + " [WITHCOORD] [WITHDIST] [WITHHASH]",
 		Since:  "6.2.0", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "Find the members in a circle, box or polygon"},
-	{Name: "geosearchstore", Arity: -8, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "OW update, RO access"},
+	{Name: "geosearchstore", Arity: -8, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "OW update, RO access"},
 		Run:    geoSearch(areaInOptions),
 		Syntax: "@destination @source " + areaSyntax + " [STOREDIST]",
 		Since:  "6.2.0", Complexity: "O(log(N)+M*log(M)) for M places near the area.", Summary: "Store the result of GEOSEARCH"},
@@ -139,9 +139,6 @@ func geoDist(c *command.Call) {
 // eachPosition returns GEOHASH or GEOPOS key [member ...].
 func eachPosition(reply func(*command.Call, geo.Point)) func(*command.Call) {
 	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
 		z := draft.OpenSortedSet(c, c.Args[1])
 		c.Array(len(c.Args) - 2)
 		for i := 2; i < len(c.Args) && c.Going(); i++ {

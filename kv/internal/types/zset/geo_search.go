@@ -48,9 +48,6 @@ type geoQuery struct {
 // key's type and members decide between errors, so there is no check without the state.
 func geoSearch(syntax geoSyntax) func(*command.Call) {
 	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
 		q := geoQuery{c: c, syntax: syntax, places: draft.OpenSortedSet(c, c.Args[c.Spec.LastKey]), destination: c.Spec.LastKey - 1}
 		if !q.parse() {
 			return

@@ -30,7 +30,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Run: zadd(addOptions{}), Elements: keyspace.TypeZSet, Idle: addsOnCondition,
 		Syntax: "@key [NX|XX] [GT|LT] [CH] [INCR] (%score member)...",
 		Since:  "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Set the scores of members"},
-	{Name: "zcard", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: zcard,
+	{Name: "zcard", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: zcard,
 		Syntax: "@key", Since: "1.2.0", Complexity: "O(1)", Summary: "Count the members"},
 	{Name: "zcount", Arity: 4, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zcount(byScore),
 		Syntax: "@key %min %max", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Count the members between two scores"},
@@ -63,7 +63,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Idle: command.InAnyForm, Refund: refundZMPop,
 		Syntax: "#numkeys @key... (MIN|MAX) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "O(log(N)) for each member.", Summary: "Take members from the first existing sorted set"},
-	{Name: "zmscore", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zscore,
+	{Name: "zmscore", Arity: -3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: zscore,
 		Syntax: "@key member...", Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Return the scores of several members"},
 	{Name: "zpopmax", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
 		Run: zpop(true), Reply: command.ManyWithCount, Shape: command.FlatPairs, Idle: command.InAnyForm, Refund: refundZPop,
@@ -93,7 +93,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "zrank", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"),
 		Run: zrank(false), Shape: command.NullArrayWithCount, OptionsLevel: release.RankWithScore,
 		Syntax: "@key member [WITHSCORE]", Since: "2.0.0", Complexity: "O(log(N))", Summary: "Count the members before a member"},
-	{Name: "zrem", Arity: -3, Flags: command.Write | command.Fast, Keys: command.OneKey("RW delete"), Run: zrem, Idle: command.InAnyForm,
+	{Name: "zrem", Arity: -3, Flags: command.Write | command.Fast | command.ArityOnly, Keys: command.OneKey("RW delete"), Run: zrem, Idle: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Remove members"},
 	{Name: "zremrangebylex", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byName), Idle: command.InAnyForm,
 		Syntax: "@key min max", Since: "2.8.9", Complexity: "O(log(N)) for each member.", Summary: "Remove the members between two names"},
@@ -116,7 +116,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "zscan", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: zscan, Reply: command.ManyValues,
 		Syntax: "@key #cursor [MATCH:/pattern] [COUNT:#count] [NOSCORES]", Tips: "nondeterministic_output",
 		Since: "2.8.0", Complexity: "O(log(N)+M) for M members.", Summary: "Return the next members after a cursor"},
-	{Name: "zscore", Arity: 3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zscore,
+	{Name: "zscore", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: zscore,
 		Syntax: "@key member", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Return the score of a member"},
 	{Name: "zunion", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
 		Run: combineScores(draft.Union), Reply: command.ManyValues, Layout: command.Counted, Shape: command.FlatPairs,
@@ -281,9 +281,6 @@ func storeScores(c *command.Call, key []byte, members []draft.Scored, event stri
 
 // zrem implements ZREM key member ...
 func zrem(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	z, seen := draft.OpenSortedSet(c, c.Args[1]), map[string]bool{}
 	z.InPlace()
 	if z.Hashed() && z.WantsBatch(len(c.Args)-2) {
@@ -307,17 +304,12 @@ func zrem(c *command.Call) {
 
 // zcard implements ZCARD key.
 func zcard(c *command.Call) {
-	if !c.Checking() {
-		z := draft.OpenSortedSet(c, c.Args[1])
-		c.Number(z.Len())
-	}
+	z := draft.OpenSortedSet(c, c.Args[1])
+	c.Number(z.Len())
 }
 
 // zscore implements ZSCORE key member and ZMSCORE key member ...
 func zscore(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	z := draft.OpenSortedSet(c, c.Args[1])
 	if c.Spec.Arity < 0 {
 		c.Array(len(c.Args) - 2)
