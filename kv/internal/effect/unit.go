@@ -8,6 +8,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
 )
@@ -125,9 +126,7 @@ func (u *unit) Word(b []byte) {
 }
 
 // BeginWord starts a word whose bytes follow in parts.
-func (u *unit) BeginWord(length int) {
-	u.open = append(strconv.AppendInt(append(u.open, '$'), int64(length), 10), "\r\n"...)
-}
+func (u *unit) BeginWord(length int) { u.open = command.AppendBulkHead(u.open, length) }
 
 // Part adds bytes of the word that BeginWord has started.
 func (u *unit) Part(b []byte) {

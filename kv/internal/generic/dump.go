@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strconv"
 
 	"diskv/internal/data/datatype"
 	"diskv/internal/redis/rdb"
@@ -52,7 +51,7 @@ func replyPayload(c *command.Call, it keyspace.Item) {
 	if !c.Room(len("$\r\n\r\n") + 20) {
 		return
 	}
-	c.Out = append(strconv.AppendInt(append(c.Out, '$'), int64(size), 10), "\r\n"...)
+	c.Out = command.AppendBulkHead(c.Out, size)
 	send := rdb.Write
 	if rdb.Dialect(c.Settings.Dialect) == rdb.Redis62 && c.Has(release.Redis62Payloads) {
 		send = rdb.WriteForRedis62

@@ -1,28 +1,26 @@
 package generic
 
 import (
+	"strings"
+
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"
 )
 
-// expire implements EXPIRE key seconds [NX | XX | GT | LT].
-func expire(c *command.Call) { setExpiry(c, "expire", true, true) }
-
-// pexpire implements PEXPIRE key milliseconds [NX | XX | GT | LT].
-func pexpire(c *command.Call) { setExpiry(c, "pexpire", false, true) }
-
-// expireAt implements EXPIREAT key seconds [NX | XX | GT | LT], since the Unix epoch.
-func expireAt(c *command.Call) { setExpiry(c, "expireat", true, false) }
-
-// pexpireAt implements PEXPIREAT key milliseconds [NX | XX | GT | LT], since the Unix epoch.
-func pexpireAt(c *command.Call) { setExpiry(c, "pexpireat", false, false) }
+// expireKey returns EXPIRE key time [NX | XX | GT | LT], or one of its relatives. unit is the option of SET for the
+// same kind of time.
+func expireKey(unit string) func(*command.Call) {
+	seconds, relative := unit[0] == 'E', !strings.HasSuffix(unit, "AT")
+	return func(c *command.Call) { setExpiry(c, seconds, relative) }
+}
 
 // setExpiry sets the expiry of a key, relative to now or as a date.
-func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
-	o, ok := parseExpireOptions(c)
-	if !ok {
+func setExpiry(c *command.Call, seconds, relative bool) {
+	var o value.ExpireOptions
+	if refusal := o.Parse(c.Args[3:]); refusal != "" {
+		c.Fail(refusal)
 		return
 	}
 	n, ok := c.Integer(2)
@@ -34,7 +32,7 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 		ms, ok = c.Expiry(command.Moment{Given: ms, Relative: relative})
 	}
 	if !ok {
-		c.Fail(value.BadExpireTime(theCommand))
+		c.Fail(value.BadExpireTime(c.Spec.Name))
 		return
 	}
 	if c.Checking() {
@@ -54,16 +52,6 @@ func setExpiry(c *command.Call, theCommand string, seconds, relative bool) {
 		c.Note(c.Args[1], keyspace.Deleted)
 	}
 	c.Yes(found)
-}
-
-// parseExpireOptions parses the options after the time. If they are wrong, it fails
-// the call and returns false.
-func parseExpireOptions(c *command.Call) (o value.ExpireOptions, ok bool) {
-	refusal := o.Parse(c.Args[3:])
-	if refusal != "" {
-		c.Fail(refusal)
-	}
-	return o, refusal == ""
 }
 
 // persist implements PERSIST key.

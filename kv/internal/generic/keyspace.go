@@ -57,14 +57,8 @@ func uncountEmptied(c *command.Call, expired *int) func(keyspace.Item) bool {
 	}
 }
 
-// flushAll implements FLUSHALL [ASYNC | SYNC].
-func flushAll(c *command.Call) { flush(c, true) }
-
-// flushDatabase implements FLUSHDB [ASYNC | SYNC].
-func flushDatabase(c *command.Call) { flush(c, false) }
-
-// flush empties the selected database, or all of them. Images keep the trees that they share.
-func flush(c *command.Call, all bool) {
+// flush implements FLUSHDB and FLUSHALL [ASYNC | SYNC]. Images keep the trees that they share.
+func flush(c *command.Call) {
 	if len(c.Args) > 2 || len(c.Args) == 2 && !command.Is(c.Args[1], "ASYNC") && !command.Is(c.Args[1], "SYNC") {
 		c.Fail(command.ErrSyntax)
 		return
@@ -74,6 +68,7 @@ func flush(c *command.Call, all bool) {
 	}
 	// Only served shards are emptied. Frozen shards belong to their target
 	// group, and arriving shards still belong to their source.
+	all := c.Spec.Name == "flushall"
 	again := c.Has(release.CheapLoops) && c.Budget.Flushes > 0
 	c.Budget.Flushes++
 	if !again {

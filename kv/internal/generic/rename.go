@@ -8,22 +8,16 @@ import (
 	"diskv/kv/internal/value"
 )
 
-// rename implements RENAME key newkey. The new key has the old time to live.
+// rename implements RENAME and RENAMENX key newkey. The new key has the old time to live.
 func rename(c *command.Call) {
 	it, found := c.Get(c.Args[1])
 	if !found {
 		c.Fail(command.ErrNoSuchKey)
 		return
 	}
-	renameItem(c, it)
-	c.OK()
-}
-
-// renameNX implements RENAMENX key newkey.
-func renameNX(c *command.Call) {
-	it, found := c.Get(c.Args[1])
-	if !found {
-		c.Fail(command.ErrNoSuchKey)
+	if c.Spec.Name == "rename" {
+		renameItem(c, it)
+		c.OK()
 		return
 	}
 	_, taken := c.Peek(c.Args[2])

@@ -12,9 +12,8 @@ import (
 	"diskv/shard"
 )
 
-const (
-	bulkOverhead = 10 // bytes of a key in a reply besides its name, at most
-)
+// bulkOverhead is the most bytes of a key in a reply besides its name.
+const bulkOverhead = 10
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT n] [TYPE type]. It returns
 // keys in the order of (shard, key), starting at the cursor. At feature level 0.1 a logged
@@ -34,7 +33,7 @@ func scan(c *command.Call) {
 	c.DB.Ascend(from, key, func(id shard.ID, it keyspace.Item) bool {
 		if (looked >= o.Count || len(keys) > o.MaxBytes) && (id != last || !wholeShards) {
 			if id != last {
-				next = shardCursor(id)
+				next = uint64(id) // the start of that shard
 			} else {
 				next = c.Env.Cursor(c, id, it.Key())
 			}
@@ -72,5 +71,3 @@ func scan(c *command.Call) {
 	c.Out = resp.AppendArray(c.Out, n)
 	c.Out = c.Budget.Append(c.Out, keys)
 }
-
-func shardCursor(id shard.ID) uint64 { return uint64(id) }

@@ -144,16 +144,24 @@ func (r *Reader) ReadEnd(in *wire.Reader, sessions int) {
 // ReadRemovals reads a removals record.
 func (r *Reader) ReadRemovals(in *wire.Reader, count uint32) {
 	for range count {
-		if !r.removal(in) {
+		id, slot := shard.ID(in.Uint16()), in.Uint64()
+		if id >= shard.Count || slot == 0 || slot > r.space.Slot {
+			in.Fail(ErrEntry)
+		} else if r.removals > int(id) {
+			in.Fail(ErrOrder)
+		}
+		if in.Err() != nil {
 			return
 		}
+		r.removals = int(id) + 1
+		r.space.SetRemoved(r.db, id, slot)
 	}
 }
 
 // ReadDatabase reads the record that precedes the keys and removals of a database.
 func (r *Reader) ReadDatabase(in *wire.Reader) {
 	number, swapped := in.Uint8(), in.Uint64()
-	first := r.db.Number == 0 && r.db.Swapped == 0 && r.items == 0 && r.removals == 0
+	first := !r.HasDatabases() && r.items == 0 && r.removals == 0
 	switch {
 	case in.Err() != nil:
 	case number >= keyspace.MaxDatabases || swapped > r.space.Slot || number == 0 && swapped == 0:
@@ -164,22 +172,4 @@ func (r *Reader) ReadDatabase(in *wire.Reader) {
 		r.db, r.removals = &r.space.DBs[number], 0
 		r.db.Swapped = swapped
 	}
-}
-
-// removal reads one entry of a removals record. It returns false after an
-// error.
-func (r *Reader) removal(in *wire.Reader) bool {
-	id, slot := shard.ID(in.Uint16()), in.Uint64()
-	if in.Err() == nil && (id >= shard.Count || slot == 0 || slot > r.space.Slot) {
-		in.Fail(ErrEntry)
-	}
-	if in.Err() == nil && r.removals > int(id) {
-		in.Fail(ErrOrder)
-	}
-	if in.Err() != nil {
-		return false
-	}
-	r.removals = int(id) + 1
-	r.space.SetRemoved(r.db, id, slot)
-	return true
 }

@@ -133,7 +133,6 @@ func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, en
 		compiled, err = p.compileAs(e.name, source, budget)
 	case libraryLoaded:
 		e.library, err = engine.loadAs(e.name, source, budget)
-	default:
 	}
 	if err != nil {
 		return 0, err
@@ -156,7 +155,6 @@ func (p *Set) mergeChange(e ledgerEntry, source []byte, budget script.Budget, en
 			}
 			return true
 		})
-	default:
 	}
 	return visited, nil
 }

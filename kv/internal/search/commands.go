@@ -75,9 +75,9 @@ var Commands = command.Group("search", complete([]command.Entry{
 	{Name: "ft._dropifx", Arity: -2, Flags: changes | command.InDangerous, Run: dropWithKeys, Syntax: "index [KEEPDOCS]", Summary: "Remove an index and its keys if it exists"},
 	{Name: "ft.del", Arity: -3, Flags: changes, Keys: command.Keys{First: 2, Last: 2, Step: 1, Use: "RM delete"}, Run: deleteKey, Syntax: "index key [DD]",
 		Summary: "Delete a key, and so take it out of an index"},
-	{Name: "ft.aliasadd", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Give an index another name"},
-	{Name: "ft._aliasaddifnx", Arity: 3, Flags: changes | command.DenyOOM, Run: addAlias, Syntax: "alias index", Summary: "Add an alias unless it exists"},
-	{Name: "ft.aliasupdate", Arity: 3, Flags: changes | command.DenyOOM, Run: moveAlias, Syntax: "alias index", Summary: "Add an alias, or move it to another index"},
+	{Name: "ft.aliasadd", Arity: 3, Flags: changes | command.DenyOOM, Run: setAlias, Syntax: "alias index", Summary: "Give an index another name"},
+	{Name: "ft._aliasaddifnx", Arity: 3, Flags: changes | command.DenyOOM, Run: setAlias, Syntax: "alias index", Summary: "Add an alias unless it exists"},
+	{Name: "ft.aliasupdate", Arity: 3, Flags: changes | command.DenyOOM, Run: setAlias, Syntax: "alias index", Summary: "Add an alias, or move it to another index"},
 	{Name: "ft.aliasdel", Arity: 2, Flags: changes, Run: deleteAlias, Syntax: "alias", Summary: "Remove an alias"},
 	{Name: "ft._aliasdelifx", Arity: 2, Flags: changes, Run: deleteAlias, Syntax: "alias", Summary: "Remove an alias if it exists"},
 }))
@@ -230,13 +230,8 @@ func alter(c *command.Call) {
 	}
 }
 
-// addAlias implements FT.ALIASADD alias index.
-func addAlias(c *command.Call) { setAlias(c, false) }
-
-// moveAlias implements FT.ALIASUPDATE alias index.
-func moveAlias(c *command.Call) { setAlias(c, true) }
-
-func setAlias(c *command.Call, moves bool) {
+// setAlias implements FT.ALIASADD and FT.ALIASUPDATE alias index.
+func setAlias(c *command.Call) {
 	if !validName(c) || !begin(c) {
 		return
 	}
@@ -248,7 +243,7 @@ func setAlias(c *command.Call, moves bool) {
 		c.Fail(errUnknownIndex + " (or name is an alias itself)")
 	case isIndex:
 		c.Fail("ERR an index has that name: choose another alias")
-	case from >= 0 && !moves:
+	case from >= 0 && c.Spec.Name != "ft.aliasupdate":
 		already(c, errAliasExists)
 	case from != at && len(all[at].aliases) == maxAliases:
 		c.Fail("ERR an index has at most 64 aliases: remove one with FT.ALIASDEL")

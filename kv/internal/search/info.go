@@ -106,16 +106,10 @@ type flags []string
 // info implements FT.INFO index. node-redis 4 reads the reply by position, so the entries have the order of RediSearch 2.4. Those that
 // describe parts which diskv lacks are zero.
 func info(c *command.Call) {
-	if !begin(c) {
+	e := named(c)
+	if e == nil {
 		return
 	}
-	all := c.Env.(Reader).Indexes()
-	at := all.find(c.DB.Number, string(c.Args[1]))
-	if at < 0 {
-		c.Fail(errUnknownIndex)
-		return
-	}
-	e := all[at]
 	ix, def, indexing := &e.index, e.index.Def, 1
 	if !scanning(e) {
 		indexing = 0

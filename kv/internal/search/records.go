@@ -200,10 +200,12 @@ func (s *Set) ReadRecord(in *wire.Reader, kind byte, count uint32, slot uint64, 
 		in.Fail(image.ErrEntry)
 	case kind == image.Index:
 		s.readIndex(in, slot, level)
+	case kind != image.Postings && level < release.IncrementalIndexes:
+		in.Fail(image.ErrKind)
+	case len(s.list) == 0 && (kind == image.Postings || kind == image.IndexOrder): // they belong to the last index
+		in.Fail(image.ErrOrder)
 	case kind == image.Postings:
 		s.readPostings(in)
-	case level < release.IncrementalIndexes:
-		in.Fail(image.ErrKind)
 	case kind == image.IndexOrder:
 		s.readOrder(in, slot)
 	case kind == image.IndexDrop:
@@ -229,10 +231,6 @@ func (s *Set) readIndex(in *wire.Reader, slot uint64, level release.Level) {
 }
 
 func (s *Set) readOrder(in *wire.Reader, slot uint64) {
-	if len(s.list) == 0 {
-		in.Fail(image.ErrOrder)
-		return
-	}
 	e := s.list[len(s.list)-1]
 	if err := e.order.Read(in.Fixed(in.Len()), e.index.Born, slot); err != nil {
 		in.Fail(quoted.Errorf("%w: index %.64q: %w", image.ErrEntry, e.name, err))
@@ -291,10 +289,6 @@ func readEntry(in *wire.Reader, slot uint64, level release.Level) *entry {
 
 // readPostings reads a record of postings, which belongs to the last index. A fault in its content only makes [Set.Load] slower.
 func (s *Set) readPostings(in *wire.Reader) {
-	if len(s.list) == 0 {
-		in.Fail(image.ErrOrder)
-		return
-	}
 	e := s.list[len(s.list)-1]
 	if e.loader == nil {
 		e.loader = index.NewLoader(&e.index)

@@ -37,11 +37,6 @@ func AppendSeal(dst []byte, config uint64, to shard.GroupID) []byte {
 	return appendStream(dst, kindSeal, config, to)
 }
 
-func appendStream(dst []byte, kind byte, config uint64, other shard.GroupID) []byte {
-	dst = binary.LittleEndian.AppendUint64(appendCommand(dst, kind), config)
-	return binary.LittleEndian.AppendUint64(dst, uint64(other))
-}
-
 // bitmapBytes is the size of a bitmap of all shards.
 const bitmapBytes = shard.Count / 8
 

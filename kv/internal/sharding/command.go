@@ -96,6 +96,12 @@ const (
 
 func appendCommand(dst []byte, kind byte) []byte { return append(dst, commandVersion, kind, 0, 0) }
 
+// appendStream begins a command on the stream of a config from or to another group.
+func appendStream(dst []byte, kind byte, config uint64, other shard.GroupID) []byte {
+	dst = binary.LittleEndian.AppendUint64(appendCommand(dst, kind), config)
+	return binary.LittleEndian.AppendUint64(dst, uint64(other))
+}
+
 // AppendTakeConfig appends the command that makes a group take the next config.
 // previous is the config before it, or nil.
 //
@@ -117,10 +123,7 @@ func AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
 // from a group with a config. The reply is OK, CodeStaleChunk, CodeBadChunk, or
 // an OOM error if the group has no room.
 func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) []byte {
-	dst = appendCommand(dst, kindInstall)
-	dst = binary.LittleEndian.AppendUint64(dst, config)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(from))
-	return wire.AppendBytes(dst, chunk)
+	return wire.AppendBytes(appendStream(dst, kindInstall, config, from), chunk)
 }
 
 // AppendFreeze appends the command that freezes the next batch of shards for
@@ -131,9 +134,7 @@ func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) 
 // that is larger. Every batch also carries the sessions. Batch numbers start at
 // 0. The reply is OK or CodeStaleFreeze.
 func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, bytes int64) []byte {
-	dst = appendCommand(dst, kindFreeze)
-	dst = binary.LittleEndian.AppendUint64(dst, config)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(to))
+	dst = appendStream(dst, kindFreeze, config, to)
 	dst = binary.LittleEndian.AppendUint32(dst, batch)
 	return binary.LittleEndian.AppendUint64(dst, uint64(bytes))
 }
@@ -142,9 +143,7 @@ func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, byt
 // since a config. It may be proposed only after that group has installed all of
 // them. The reply is OK, even if there is nothing to drop, or CodeTooEarly.
 func AppendRelease(dst []byte, config uint64, to shard.GroupID) []byte {
-	dst = appendCommand(dst, kindRelease)
-	dst = binary.LittleEndian.AppendUint64(dst, config)
-	return binary.LittleEndian.AppendUint64(dst, uint64(to))
+	return appendStream(dst, kindRelease, config, to)
 }
 
 // Source is a group that keeps shards for another group, which is gone. A
@@ -163,9 +162,7 @@ type Source struct {
 //
 // The reply is OK, CodeStaleChunk or CodeStaleConfig.
 func AppendRedirect(dst []byte, config uint64, from, to shard.GroupID, sources []Source) []byte {
-	dst = appendCommand(dst, kindRedirect)
-	dst = binary.LittleEndian.AppendUint64(dst, config)
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(from))
+	dst = appendStream(dst, kindRedirect, config, from)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(to))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(sources)))
 	for i := range sources {
@@ -301,8 +298,8 @@ func Decode(command []byte, level release.Level) (*Command, error) {
 	c := &Command{Kind: readKind(r)}
 	if level < levels[c.Kind] {
 		r.Fail(image.ErrKind)
-	} else if !c.readFields(r) {
-		r.Fail(image.ErrKind)
+	} else {
+		c.readFields(r)
 	}
 	return c, r.Close()
 }
@@ -318,8 +315,8 @@ func readKind(r *wire.Reader) byte {
 	return kind
 }
 
-// readFields reads the rest of a command, and reports whether it knows the kind.
-func (c *Command) readFields(r *wire.Reader) (known bool) {
+// readFields reads the rest of a command.
+func (c *Command) readFields(r *wire.Reader) {
 	switch c.Kind {
 	case kindTake:
 		c.Payload, c.previous = r.Bytes(maxEncodedConfig), r.Bytes(maxEncodedConfig)
@@ -351,9 +348,8 @@ func (c *Command) readFields(r *wire.Reader) (known bool) {
 	case KindSetupChanges:
 		c.Payload = r.Bytes(maxSetupChanges)
 	default:
-		return false
+		r.Fail(image.ErrKind)
 	}
-	return true
 }
 
 // Founds reports whether the command can make its group the first one of a cluster, by giving it config 1.

@@ -35,61 +35,50 @@ func (s *State) Snapshot() Snapshot {
 func (m *Snapshot) Config() *shard.Config { return m.config }
 
 // Write adds the records of a sharded group to an image.
-func (m *Snapshot) Write(w *image.Writer) {
+func (m *Snapshot) Write(w *image.Writer) { m.write(w, true) }
+
+// write is Write, with or without the keys and sessions that follow the heads.
+func (m *Snapshot) write(w *image.Writer, withData bool) {
 	if m.group == 0 {
 		return
 	}
-	beginGroup(w, m.group, m.incarnation, m.detached, m.config)
-	if m.shardmasters != nil {
-		w.Buf, w.Count = shard.AppendServers(w.Buf, m.shardmasters), 1
-	}
-	w.Flush()
+	m.writeGroup(w)
 	for i := range m.incoming {
 		in := &m.incoming[i]
-		beginIncoming(w, in)
-		w.Flush()
-		if in.partial != nil {
+		in.writeHead(w)
+		if withData && in.partial != nil {
 			w.Shard(in.partial)
 			w.Flush()
 		}
 	}
 	for i := range m.leaving {
-		beginLeaving(w, &m.leaving[i])
-		w.Flush()
+		m.leaving[i].writeHead(w)
 	}
 	for _, o := range m.outgoing {
-		beginOutgoing(w, o)
-		w.Flush()
-		o.sessions.Write(w)
-		var byNumber keyspace.ShardArray
-		for _, l := range o.shards {
-			byNumber[l.id] = l.data
+		o.writeHead(w)
+		if withData {
+			o.writeData(w)
 		}
-		for _, d := range &byNumber {
-			if d == nil {
-				continue
-			}
-			if !w.Shard(d) {
-				break
-			}
-		}
-		w.Flush()
 	}
 }
 
-func beginGroup(w *image.Writer, group shard.GroupID, life uint16, detached bool, config *shard.Config) {
+func (m *Snapshot) writeGroup(w *image.Writer) {
+	var config []byte
+	if m.config != nil {
+		config = m.config.Append(nil)
+	}
 	w.Begin(image.Group)
-	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(group))
-	w.Buf = binary.LittleEndian.AppendUint16(w.Buf, life)
-	w.Buf = wire.AppendBool(w.Buf, detached)
-	if config == nil {
-		w.Buf = wire.AppendBytes(w.Buf, nil)
-		return
+	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(m.group))
+	w.Buf = binary.LittleEndian.AppendUint16(w.Buf, m.incarnation)
+	w.Buf = wire.AppendBool(w.Buf, m.detached)
+	w.Buf = wire.AppendBytes(w.Buf, config)
+	if m.shardmasters != nil {
+		w.Buf, w.Count = shard.AppendServers(w.Buf, m.shardmasters), 1
 	}
-	w.Buf = wire.AppendBytes(w.Buf, config.Append(nil))
+	w.Flush()
 }
 
-func beginIncoming(w *image.Writer, in *incoming) {
+func (in *incoming) writeHead(w *image.Writer) {
 	w.Begin(image.Incoming)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, in.config)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(in.to))
@@ -100,16 +89,18 @@ func beginIncoming(w *image.Writer, in *incoming) {
 	if in.floor != 0 {
 		w.Buf = binary.LittleEndian.AppendUint32(w.Buf, in.floor)
 	}
+	w.Flush()
 }
 
-func beginLeaving(w *image.Writer, l *leaving) {
+func (l *leaving) writeHead(w *image.Writer) {
 	w.Begin(image.Leaving)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, l.config)
 	w.Buf = appendGroup(w.Buf, &l.to)
 	writeShards(w, &l.waiting)
+	w.Flush()
 }
 
-func beginOutgoing(w *image.Writer, o *Outgoing) {
+func (o *Outgoing) writeHead(w *image.Writer) {
 	w.Begin(image.Outgoing)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, o.config)
 	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(o.logTime))
@@ -120,6 +111,25 @@ func beginOutgoing(w *image.Writer, o *Outgoing) {
 	if o.sealed {
 		w.Buf = wire.AppendBool(w.Buf, true)
 	}
+	w.Flush()
+}
+
+// writeData adds the sessions, and the shards in the order of their numbers.
+func (o *Outgoing) writeData(w *image.Writer) {
+	o.sessions.Write(w)
+	var byNumber keyspace.ShardArray
+	for _, l := range o.shards {
+		byNumber[l.id] = l.data
+	}
+	for _, d := range &byNumber {
+		if d == nil {
+			continue
+		}
+		if !w.Shard(d) {
+			break
+		}
+	}
+	w.Flush()
 }
 
 // minGroup is the smallest size of a group that appendGroup has written.
@@ -127,11 +137,7 @@ const minGroup = 8 + 4
 
 func appendGroup(dst []byte, g *shard.Group) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(g.ID))
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(g.Servers)))
-	for _, address := range g.Servers {
-		dst = wire.AppendBytes(dst, []byte(address))
-	}
-	return dst
+	return shard.AppendServers(dst, g.Servers)
 }
 
 // writeShards adds shards. Their number becomes the count of the record.
@@ -154,20 +160,7 @@ func (s *State) countHeads() int64 {
 		return nil
 	}, false)
 	m := s.Snapshot()
-	heads := Snapshot{group: m.group, incarnation: m.incarnation, detached: m.detached, config: m.config, shardmasters: m.shardmasters}
-	heads.Write(w)
-	for i := range m.incoming {
-		beginIncoming(w, &m.incoming[i])
-		w.Flush()
-	}
-	for i := range m.leaving {
-		beginLeaving(w, &m.leaving[i])
-		w.Flush()
-	}
-	for _, o := range m.outgoing {
-		beginOutgoing(w, o)
-		w.Flush()
-	}
+	m.write(w, false)
 	return n
 }
 

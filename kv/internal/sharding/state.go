@@ -182,7 +182,8 @@ const errMalformedConfig = "ERR malformed config in the log: "
 func (s *State) changed() {
 	s.version = max(s.version+1, s.space.Slot*changesPerSlot)
 	s.headBytes = s.countHeads()
-	s.countMoving()
+	moving := Snapshot{incoming: s.incoming, outgoing: s.outgoing}
+	s.moving, _ = moving.Counts()
 	s.shared = sharedBatch{}
 }
 
@@ -228,24 +229,6 @@ func (s *State) ServedBitmap() []byte {
 		}
 	}
 	return bits
-}
-
-// countMoving counts the keys of arriving shards and of shards kept for other
-// groups.
-func (s *State) countMoving() {
-	s.moving = 0
-	for i := range s.incoming {
-		if d := s.incoming[i].partial; d != nil {
-			s.moving += d.Items.Len()
-		}
-	}
-	for _, o := range s.outgoing {
-		for i := range o.shards {
-			if d := o.shards[i].data; d != nil {
-				s.moving += d.Items.Len()
-			}
-		}
-	}
 }
 
 // Foreign reports whether a lineage belongs to another copy of this group's cluster.

@@ -30,15 +30,7 @@ func parseSeconds(c *command.Call, i int) (ms int64, ok bool) {
 	if n, whole := resp.ParseInt(c.Args[i]); whole && n >= 0 && n <= math.MaxInt32 {
 		return n * 1000, true
 	}
-	var f *big.Float
-	if !c.Checking() {
-		f, ok = ParseLongFloat(c, c.Args[i], errTimeoutNotFloat)
-	} else {
-		f, ok = ParseFloat(c.Args[i])
-		if !ok {
-			c.Fail(errTimeoutNotFloat)
-		}
-	}
+	f, ok := ParseLongFloat(c, c.Args[i], errTimeoutNotFloat)
 	if !ok {
 		return 0, false
 	}

@@ -58,13 +58,14 @@ func ParseFloat(b []byte) (f *big.Float, ok bool) {
 // parseDecimal parses decimal digits with an optional point and an optional
 // exponent of ten.
 func parseDecimal(b []byte) (*big.Float, bool) {
-	digits, shift, ok := splitNumber(b, "eE", "0123456789")
+	digits, decimals, exponent, ok := splitNumber(b, "eE", "0123456789")
 	if !ok {
 		return nil, false
 	}
 	if digits == "" {
 		return new(big.Float).SetPrec(floatMantissa), true
 	}
+	shift := exponent - decimals
 	if size := int64(len(digits)) + shift; size > floatMaxDecimals || size < -floatMaxDecimals {
 		return nil, false
 	}
@@ -84,28 +85,16 @@ func parseDecimal(b []byte) (*big.Float, bool) {
 // parseHex parses hexadecimal digits with an optional point and an optional
 // exponent of two.
 func parseHex(b []byte) (*big.Float, bool) {
-	const hexDigits = "0123456789abcdefABCDEF"
-	mantissa := b
-	if i := bytes.IndexAny(b, "pP"); i >= 0 {
-		mantissa = b[:i]
-	}
-	digits, shift, ok := splitNumber(mantissa, "", hexDigits)
+	digits, decimals, exponent, ok := splitNumber(b, "pP", "0123456789abcdefABCDEF")
 	if !ok {
 		return nil, false
-	}
-	exponent := int64(0)
-	if len(mantissa) < len(b) {
-		exponent, ok = parseExponent(b[len(mantissa)+1:])
-		if !ok {
-			return nil, false
-		}
 	}
 	f := new(big.Float).SetPrec(floatMantissa)
 	if digits == "" {
 		return f, true
 	}
 	n, _ := new(big.Int).SetString(digits, 16)
-	f.SetMantExp(f.SetInt(n), int(4*shift+exponent))
+	f.SetMantExp(f.SetInt(n), int(exponent-4*decimals))
 	return f, inFormat(f)
 }
 
@@ -119,25 +108,22 @@ func inFormat(f *big.Float) bool {
 	return e > floatMinExponent && e <= floatMaxExponent
 }
 
-// splitNumber splits a number into digits and a shift: the number is digits *
-// base^shift. The digits have no leading zeros and no point. Zero has no
-// digits.
-func splitNumber(b []byte, exponentMarks, allowed string) (digits string, shift int64, ok bool) {
-	if exponentMarks != "" {
-		if i := bytes.IndexAny(b, exponentMarks); i >= 0 {
-			shift, ok = parseExponent(b[i+1:])
-			if !ok {
-				return "", 0, false
-			}
-			b = b[:i]
+// splitNumber splits a number into its digits, the count of those after the point, and its exponent.
+// The digits have no leading zeros and no point. Zero has no digits.
+func splitNumber(b []byte, exponentMarks, allowed string) (digits string, decimals, exponent int64, ok bool) {
+	if i := bytes.IndexAny(b, exponentMarks); i >= 0 {
+		exponent, ok = parseExponent(b[i+1:])
+		if !ok {
+			return "", 0, 0, false
 		}
+		b = b[:i]
 	}
 	whole, fraction, _ := strings.Cut(string(b), ".")
 	digits = whole + fraction
 	if digits == "" || strings.Trim(digits, allowed) != "" {
-		return "", 0, false
+		return "", 0, 0, false
 	}
-	return strings.TrimLeft(digits, "0"), shift - int64(len(fraction)), true
+	return strings.TrimLeft(digits, "0"), int64(len(fraction)), exponent, true
 }
 
 // parseExponent parses an exponent. It replaces an exponent far out of range by

@@ -3,6 +3,7 @@ package bloom
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"diskv/internal/redis/lua/portable"
 )
@@ -132,7 +133,7 @@ func (h *header) grow() bool {
 
 // largestCapacity returns the number of items that the filter can ever take.
 func (h header) largestCapacity() uint64 {
-	h.layers = h.layers[:len(h.layers):len(h.layers)]
+	h.layers = slices.Clip(h.layers)
 	for grown := true; grown; {
 		grown = h.grow()
 	}

@@ -2,6 +2,7 @@ package str
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
@@ -164,29 +165,25 @@ func lcsRanges(c *command.Call, t *lcsTable, o lcsOptions) {
 		}
 		all = append(all, lcsRange{i, j, 1})
 	})
-	matches, n := []byte(nil), 0
-	for _, r := range all {
-		if int64(r.n) < o.shortest {
-			continue
-		}
-		n++
-		if o.withLength {
-			matches = resp.AppendArray(matches, 3)
-		} else {
-			matches = resp.AppendArray(matches, 2)
-		}
-		for _, from := range []int{r.a, r.b} {
-			matches = resp.AppendArray(matches, 2)
-			matches = resp.AppendInt(matches, int64(from))
-			matches = resp.AppendInt(matches, int64(from+r.n-1))
-		}
-		if o.withLength {
-			matches = resp.AppendInt(matches, int64(r.n))
-		}
-	}
+	all = slices.DeleteFunc(all, func(r lcsRange) bool { return int64(r.n) < o.shortest })
 	c.Out = resp.AppendMap(c.Out, 2)
 	c.Out = resp.AppendBulkString(c.Out, "matches")
-	c.Out = append(resp.AppendArray(c.Out, n), matches...)
+	c.Array(len(all))
+	for _, r := range all {
+		if o.withLength {
+			c.Array(3)
+		} else {
+			c.Array(2)
+		}
+		for _, from := range []int{r.a, r.b} {
+			c.Array(2)
+			c.Out = resp.AppendInt(c.Out, int64(from))
+			c.Out = resp.AppendInt(c.Out, int64(from+r.n-1))
+		}
+		if o.withLength {
+			c.Out = resp.AppendInt(c.Out, int64(r.n))
+		}
+	}
 	c.Out = resp.AppendBulkString(c.Out, "len")
 	c.Out = resp.AppendInt(c.Out, int64(t.length()))
 }

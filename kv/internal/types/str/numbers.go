@@ -2,6 +2,7 @@ package str
 
 import (
 	"math"
+	"math/big"
 	"strconv"
 
 	"diskv/internal/redis/resp"
@@ -10,14 +11,10 @@ import (
 )
 
 // incr implements INCR key.
-func incr(c *command.Call) {
-	addInteger(c, 1)
-}
+func incr(c *command.Call) { addInteger(c, 1) }
 
 // decr implements DECR key.
-func decr(c *command.Call) {
-	addInteger(c, -1)
-}
+func decr(c *command.Call) { addInteger(c, -1) }
 
 // incrBy implements INCRBY key increment.
 func incrBy(c *command.Call) {
@@ -70,17 +67,14 @@ func incrByFloat(c *command.Call) {
 	key := c.Args[1]
 	it, found := c.GetString(key)
 	if found {
-		old, ok := value.ParseLongFloat(c, it.Flat(), command.ErrNotFloat)
+		var old *big.Float
+		old, ok = value.ParseLongFloat(c, it.Flat(), command.ErrNotFloat)
 		if !ok {
 			return
 		}
 		n, ok = value.AddFloats(old, n)
-		if !ok {
-			c.Fail(command.ErrNotFinite)
-			return
-		}
 	}
-	if n.IsInf() {
+	if !ok || n.IsInf() {
 		c.Fail(command.ErrNotFinite)
 		return
 	}

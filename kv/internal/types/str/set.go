@@ -230,7 +230,7 @@ func getEX(c *command.Call) {
 
 // mset implements MSET key value ...
 func mset(c *command.Call) {
-	if pairs(c, "mset") && !c.Checking() {
+	if pairs(c) && !c.Checking() {
 		storePairs(c, true)
 		c.OK()
 	}
@@ -238,7 +238,7 @@ func mset(c *command.Call) {
 
 // msetNX implements MSETNX key value ...
 func msetNX(c *command.Call) {
-	if !pairs(c, "msetnx") || c.Checking() {
+	if !pairs(c) || c.Checking() {
 		return
 	}
 	for i := 1; i < len(c.Args); i += 2 {
@@ -312,9 +312,9 @@ func numKeysRefusal(c *command.Call, complete bool) string {
 
 // pairs reports whether the arguments are keys and values. If not, it fails the
 // call.
-func pairs(c *command.Call, theCommand string) bool {
+func pairs(c *command.Call) bool {
 	if len(c.Args)%2 == 0 {
-		c.Fail(command.WrongArguments(theCommand))
+		c.Fail(command.WrongArguments(c.Spec.Name))
 		return false
 	}
 	for i := 2; i < len(c.Args); i += 2 {

@@ -96,11 +96,8 @@ func get(c *command.Call) {
 
 // strlen implements STRLEN key.
 func strlen(c *command.Call) {
-	n := 0
-	if it, ok := c.GetString(c.Args[1]); ok {
-		n = it.ValueLen()
-	}
-	c.Out = resp.AppendInt(c.Out, int64(n))
+	it, _ := c.GetString(c.Args[1])
+	c.Out = resp.AppendInt(c.Out, int64(it.ValueLen()))
 }
 
 // mget implements MGET key ... A value of another type counts as absent.
@@ -219,7 +216,7 @@ func setsIfAbsent(args [][]byte) (nx bool) {
 		switch option := args[i]; {
 		case command.Is(option, "NX"):
 			nx = true
-		case command.Is(option, "PX"), command.Is(option, "EX"), command.Is(option, "PXAT"), command.Is(option, "EXAT"):
+		case timeUnit(option) != "":
 			i++
 		default:
 			return false

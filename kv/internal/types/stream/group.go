@@ -91,12 +91,12 @@ func groupOfCommand(c *command.Call) *consumerGroup {
 	return g
 }
 
-// streamOfSubcommand returns the stream of COMMAND SUBCOMMAND key, or nil like groupOfCommand.
-func streamOfSubcommand(c *command.Call, ifAbsent string) *streamDraft {
+// existingStream returns the stream of the first key, or nil like groupOfCommand.
+func existingStream(c *command.Call, ifAbsent string) *streamDraft {
 	if c.Checking() {
 		return nil
 	}
-	s := openStream(c, c.Args[2])
+	s := openStream(c, c.Args[c.Spec.FirstKey])
 	if !s.Existed {
 		c.Fail(ifAbsent)
 		return nil
@@ -106,7 +106,7 @@ func streamOfSubcommand(c *command.Call, ifAbsent string) *streamDraft {
 
 // groupOfSubcommand is like groupOfCommand, for COMMAND SUBCOMMAND key group.
 func groupOfSubcommand(c *command.Call, ifAbsent string) *consumerGroup {
-	s := streamOfSubcommand(c, ifAbsent)
+	s := existingStream(c, ifAbsent)
 	if s == nil {
 		return nil
 	}
@@ -269,7 +269,7 @@ func xgroupSetID(c *command.Call) {
 
 // xgroupDestroy implements XGROUP DESTROY key group.
 func xgroupDestroy(c *command.Call) {
-	s, name := streamOfSubcommand(c, errGroupWithoutKey), c.Args[3]
+	s, name := existingStream(c, errGroupWithoutKey), c.Args[3]
 	if s == nil {
 		return
 	}

@@ -112,7 +112,7 @@ func xinfoConsumers(c *command.Call) {
 
 // xinfoGroups implements XINFO GROUPS key.
 func xinfoGroups(c *command.Call) {
-	if s := streamOfSubcommand(c, command.ErrNoSuchKey); s != nil {
+	if s := existingStream(c, command.ErrNoSuchKey); s != nil {
 		s.replyGroups(5, func(g *consumerGroup) {
 			label(c, "consumers").Number(s.table(g.consumers).Len())
 			label(c, "pending").Number(s.table(g.pending).Len())
@@ -123,7 +123,7 @@ func xinfoGroups(c *command.Call) {
 
 // xinfoStream implements XINFO STREAM key [FULL [COUNT count]].
 func xinfoStream(c *command.Call) {
-	switch s, options := streamOfSubcommand(c, command.ErrNoSuchKey), c.Args[3:]; {
+	switch s, options := existingStream(c, command.ErrNoSuchKey), c.Args[3:]; {
 	case s == nil:
 	case len(options) == 0:
 		s.replySummary()

@@ -142,19 +142,6 @@ func (p *producers) describe() {
 	counter(label(c, "iids-duplicates"), p.Duplicates, true)
 }
 
-// existingStream opens the stream of a command that needs one. It returns nil if the call has ended.
-func existingStream(c *command.Call) *streamDraft {
-	if c.Checking() {
-		return nil
-	}
-	s := openStream(c, c.Args[1])
-	if !s.Existed {
-		c.Fail(command.ErrNoSuchKey)
-		return nil
-	}
-	return s
-}
-
 // parseWindow parses the options of XCFGSET. An absent one is 0.
 func parseWindow(c *command.Call) (duration, messages int64, ok bool) {
 	p := value.OptionsFrom(c, 2)
@@ -181,7 +168,7 @@ func parseWindow(c *command.Call) (duration, messages int64, ok bool) {
 
 // xcfgSet implements XCFGSET key [IDMP-DURATION seconds] [IDMP-MAXSIZE count]. A change forgets all messages.
 func xcfgSet(c *command.Call) {
-	s := existingStream(c)
+	s := existingStream(c, command.ErrNoSuchKey)
 	if s == nil {
 		return
 	}
@@ -212,7 +199,7 @@ func xidmpRecord(c *command.Call) {
 	if !ok {
 		return
 	}
-	s := existingStream(c)
+	s := existingStream(c, command.ErrNoSuchKey)
 	if s == nil {
 		return
 	}

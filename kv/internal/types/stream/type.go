@@ -26,9 +26,7 @@ type Type struct{}
 // Commands implements [value.Type].
 func (Type) Commands() []*command.Spec { return streamCommands }
 
-var (
-	_ value.InParts = Type{}
-)
+var _ value.InParts = Type{}
 
 // Check implements [value.Type].
 func (Type) Check(p value.Part) error {
