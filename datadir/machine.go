@@ -35,11 +35,11 @@ var (
 	_ replica.Numbering     = Store{}
 	_ replica.Pausing       = Store{}
 	_ replica.Prefetcher    = Store{}
+	_ replica.Querying      = Store{}
 	_ replica.Sampling      = Store{}
 	_ replica.Stalling      = Store{}
 	_ replica.Uncapped      = Store{}
 	_ replica.Undoable      = Store{}
-	_ replica.Viewing       = Store{}
 
 	_ replica.Configured = Configs{}
 )
@@ -53,9 +53,14 @@ func (s Store) Image() replica.Image {
 	return s.Store.Image()
 }
 
-// QueryOrBegin implements [replica.Viewing].
-func (s Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long replica.LongRead, ok bool) {
-	reply, begun, ok := s.Store.QueryOrBegin(dst, now, query)
+// StoreTerms returns the terms of a replica's query for a store, which also needs an allowance of work.
+func StoreTerms(t replica.QueryTerms, allowance int) kv.QueryTerms {
+	return kv.QueryTerms{Long: t.Long, Allowance: allowance, TimeIsBound: t.TimeIsBound, AtReplica: t.AtReplica, MayRefuse: t.MayRefuse, NextLimit: t.NextLimit}
+}
+
+// QueryOn implements [replica.Querying].
+func (s Store) QueryOn(terms replica.QueryTerms, dst []byte, now int64, query []byte) (reply []byte, long replica.LongRead, ok bool) {
+	reply, begun, ok := s.Store.QueryOn(StoreTerms(terms, kv.ReadAllowance), dst, now, query)
 	if begun == nil {
 		return reply, nil, ok
 	}
@@ -64,7 +69,11 @@ func (s Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, 
 
 // Ride answers a read between two commands of a slot, for the replica.
 func (s Store) Ride(dst, query []byte, onView bool) (reply []byte, long replica.LongRead) {
-	reply, begun := s.Store.Ride(dst, query, onView)
+	allowance := kv.ReadAllowance
+	if onView {
+		allowance = 0
+	}
+	reply, begun := s.Store.Ride(dst, query, allowance)
 	if begun == nil {
 		return reply, nil
 	}

@@ -8,18 +8,20 @@ import (
 // Package exec has the rules of a dry run. This file starts one, and decides whether its reply stands.
 
 // examiningAllowance bounds the dry runs that are no trials, which cannot pause. It is enough to compile a script of some thousand lines.
-var examiningAllowance = exec.Allowance{Work: 4 * readAllowance, Memory: attemptMemory}
+var examiningAllowance = exec.Allowance{Work: 4 * ReadAllowance, Memory: attemptMemory}
 
-// mayBeTried reports whether a write may come as a query.
-func (s *Store) mayBeTried(cmd *Command, a *exec.Request) bool {
-	return a.Spec.RunsScript() || a.Spec.IsOftenIdle(cmd.Args) || cmd.LowDisk || s.queries.mayRefuse
+// mayBeTried reports whether a write may come as a query, even without [QueryTerms.MayRefuse].
+func mayBeTried(cmd *Command, a *exec.Request) bool {
+	return a.Spec.RunsScript() || a.Spec.IsOftenIdle(cmd.Args) || cmd.LowDisk
 }
 
-// try runs the decoded write as a trial, at a time in ns. It appends no reply if the write needs the log, or must be retried.
-func (s *Store) try(dst []byte, now int64, a *exec.Request) (reply []byte, retry bool) {
-	way := s.wayAt(command.Trial, now)
-	if s.queries.mayRefuse {
-		return s.tryForRefusal(way, dst, a)
+// try runs the decoded write as a trial. It appends no reply if the write needs the log, or must be retried.
+func (s *Store) try(r *reading, dst []byte, a *exec.Request) (reply []byte, retry bool) {
+	way := r.Way
+	way.Mode = command.Trial
+	way.Allowance = exec.Allowance{}
+	if r.terms.MayRefuse {
+		return s.tryForRefusal(way, r.terms.NextLimit, dst, a)
 	}
 	return s.runTrial(way, dst, a)
 }
@@ -42,7 +44,6 @@ func (s *Store) runTrial(way exec.Way, dst []byte, a *exec.Request) (reply []byt
 func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *exec.Request) exec.Effect {
 	way := s.wayAt(mode, now)
 	way.Allowance = examiningAllowance
-	way.NowIsBound = way.NowIsBound && mode != command.Rehearsal
 	s.replan()
 	s.scripting.QueryTime = max(s.logTime, now)
 	out := s.runDry(way, nil, a)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/tests/support/kvtest"
 )
 
@@ -39,10 +40,9 @@ func TestADryRunLeavesBlockedClientsAlone(t *testing.T) {
 func TestATrialDoesNotActOnAClockThatMayBeAhead(t *testing.T) {
 	m := newScripted(t, release.Current, "SET lock other PX 9000")
 	deadline := fmt.Sprint(kvtest.Read(t, []byte(m.log("PEXPIRETIME", "lock"))).Int - 8950)
-	m.Store.OverestimateTime(true)
 	ahead := m.Now + int64(100*time.Millisecond)
 	for line, want := range map[string]string{"SET lock me NX PX 50": "_\r\n", "PEXPIRE lock 8950 LT": "", "SET free me NX PXAT " + deadline: ""} {
-		reply, _ := m.Store.Query(nil, ahead, m.encode(strings.Fields(line)...))
+		reply, _, _ := m.Store.QueryOn(kv.QueryTerms{TimeIsBound: true}, nil, ahead, m.encode(strings.Fields(line)...))
 		require.Equal(t, want, string(reply), line)
 	}
 }

@@ -13,13 +13,6 @@ import (
 //
 // In any doubt the trial is declined, and the log decides.
 
-// AllowRefusals says whether the following queries may be any write, and get the refusal of full memory. nextLimit is the
-// argument that [Store.LimitMemory] would get for the next batch. All such queries must be linearizable for the whole state.
-func (s *Store) AllowRefusals(allowed bool, nextLimit int64) {
-	s.queries.mayRefuse = allowed
-	s.queries.nextLimit = nextLimit
-}
-
 // RefusesGrowth reports whether the memory is full, and no eviction will change that.
 func (s *Store) RefusesGrowth() bool {
 	return s.memory().FullForClients(0) && !s.CanEvict()
@@ -34,12 +27,12 @@ func (s *Store) staysFull(nextLimit int64) bool {
 	return s.space.Due > s.now() && !s.IndexStepDue() && !s.sessions.CanTrim(s.limit(), s.now())
 }
 
-// tryForRefusal is [Store.try] after [Store.AllowRefusals].
-func (s *Store) tryForRefusal(way exec.Way, dst []byte, a *exec.Request) (reply []byte, retry bool) {
+// tryForRefusal is [Store.try] with [QueryTerms.MayRefuse].
+func (s *Store) tryForRefusal(way exec.Way, nextLimit int64, dst []byte, a *exec.Request) (reply []byte, retry bool) {
 	switch {
 	case s.isRepeated(&s.decoded):
 		return dst, false
-	case !s.staysFull(s.queries.nextLimit):
+	case !s.staysFull(nextLimit):
 		return s.runTrial(way, dst, a)
 	case s.space.Due <= way.Now:
 		return dst, true

@@ -21,7 +21,7 @@ func newFull(t *testing.T, lines ...string) *scripted {
 	t.Helper()
 	m := newScripted(t, release.Current, append([]string{"RPUSH jobs a b c d", "SET lock me EX 1000"}, lines...)...)
 	m.Store.LimitMemory(tinyLimit)
-	m.Store.AllowRefusals(true, tinyLimit)
+	m.terms = kv.QueryTerms{MayRefuse: true, NextLimit: tinyLimit}
 	return m
 }
 
@@ -72,8 +72,8 @@ func TestATrialRefusesWhatFullMemoryWould(t *testing.T) {
 func TestNoTrialRefusesWhatTheNextBatchMayTake(t *testing.T) {
 	push := strings.Fields("RPUSH jobs x")
 	for name, change := range map[string]func(m *scripted){
-		"a higher limit": func(m *scripted) { m.Store.AllowRefusals(true, 1<<30) },
-		"no limit":       func(m *scripted) { m.Store.AllowRefusals(true, 0) },
+		"a higher limit": func(m *scripted) { m.terms.NextLimit = 1 << 30 },
+		"no limit":       func(m *scripted) { m.terms.NextLimit = 0 },
 		"an eviction":    func(m *scripted) { m.log("DISKV.SETTINGS", "maxmemory-policy", "allkeys-lru") },
 		"a deletion":     func(m *scripted) { m.log("FLUSHALL") },
 		"a known operation": func(m *scripted) {
@@ -90,7 +90,7 @@ func TestNoTrialRefusesWhatTheNextBatchMayTake(t *testing.T) {
 	}
 
 	m := newFull(t)
-	_, ok := m.Store.Query(nil, m.Now+int64(time.Hour), m.encode(push...))
+	_, _, ok := m.Store.QueryOn(m.terms, nil, m.Now+int64(time.Hour), m.encode(push...))
 	require.False(t, ok, "the lock has expired")
 }
 
@@ -101,14 +101,13 @@ func TestEarlyRefusalsAreThoseOfTheLog(t *testing.T) {
 		limit := int64(i / 200 % 2 * tinyLimit)
 		w.plain.Store.LimitMemory(limit)
 		w.tried.Store.LimitMemory(limit)
-		w.tried.Store.AllowRefusals(true, limit)
 		var words []string
 		for _, arg := range source.Draw() {
 			words = append(words, string(arg))
 		}
 		script := append([]string{"EVALSHA", sha(pcallArgs), "0"}, words...)
 		words = [][]string{words, script, transactionOf(words, script)}[i%3]
-		reply, _ := w.tried.Store.Query(nil, w.tried.Now, w.tried.encode(words...))
+		reply, _, _ := w.tried.Store.QueryOn(kv.QueryTerms{MayRefuse: true, NextLimit: limit}, nil, w.tried.Now, w.tried.encode(words...))
 		logged := w.log(words...)
 		if strings.Contains(string(reply), kv.OutOfMemory) {
 			require.Equal(t, logged, string(reply), words)

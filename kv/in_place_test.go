@@ -113,8 +113,7 @@ func TestConcurrentReadersCopiesAndRollbacksSeeNoChangeInPlace(t *testing.T) {
 		case choice == 41:
 			query := Command{Args: randomCommand(rnd, []string{"LRANGE l? 0 -1", "HGETALL h?", "ZRANGE z? 0 -1"}[rnd.IntN(3)]), MaxValue: largest}
 			want := applyArgs(model, query.Args...)
-			s.SetReadAllowance(1)
-			_, long, _ := s.QueryOrBegin(nil, s.LogTime(), query.Append(nil))
+			_, long, _ := s.QueryOn(QueryTerms{Long: true, Allowance: 1}, nil, s.LogTime(), query.Append(nil))
 			require.NotNil(t, long)
 			long.Close()
 			late = append(late, func() {
@@ -143,9 +142,8 @@ func TestViewPinsEachLeafThatALaterCommandReplaces(t *testing.T) {
 	s, value := newBulkStore(), strings.Repeat("v", size)
 	s.Begin(1, 1)
 	applyWords(s, words("RPUSH l"+strings.Repeat(" "+value, elements)))
-	s.SetReadAllowance(1)
 	query := Command{Args: words("LRANGE l 0 -1")(), MaxValue: largest}
-	_, long, _ := s.QueryOrBegin(nil, s.LogTime(), query.Append(nil))
+	_, long, _ := s.QueryOn(QueryTerms{Long: true, Allowance: 1}, nil, s.LogTime(), query.Append(nil))
 	defer long.Close()
 	s.Begin(2, 2)
 	for i := 0; i < elements; i += inLeaf {

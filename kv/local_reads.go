@@ -15,10 +15,6 @@ import (
 // LocalReads returns the setting local-reads. It is false while FT.DROPINDEX deletes in steps, because no command names those keys.
 func (s *Store) LocalReads() bool { return s.setup.Settings.LocalReads != 0 && !s.indexes.Dropping() }
 
-// OverestimateTime says whether the time of the following queries is only an upper bound. A query that would
-// show the time then has no answer, like one that meets a key which expires before it.
-func (s *Store) OverestimateTime(over bool) { s.queries.timeIsBound = over }
-
 // Footprint calls visit for the keys that a command of the log may change, or that a query may read, in any
 // database. It returns false if more is possible: other keys, users, settings or shards. It may be called
 // while another command pauses.

@@ -50,17 +50,15 @@ func TestAnUpperBoundOfTheTimeShowsInNoReply(t *testing.T) {
 	for _, words := range []string{"SET a 1 EX 100", "SET b 1", "HSETEX h EX 100 FIELDS 1 f v", "XADD s 1-1 f v", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >"} {
 		require.NotEqual(t, byte('-'), s.Apply(nil, encodeWords(words))[0], words)
 	}
-	s.OverestimateTime(true)
 	for words, answered := range map[string]bool{
 		"GET a": true, "PTTL b": true, "PEXPIRETIME a": true, "HGETALL h": true, "XRANGE s - +": true,
 		"PTTL a": false, "HTTL h FIELDS 1 f": false, "XPENDING s g - + 1": false, "XINFO CONSUMERS s g": false,
 		"EVAL_RO return(redis.call('ttl','a')) 0": false, "EVAL_RO return(redis.call('time')) 0": false,
 	} {
-		_, ok := s.Query(nil, 2e9, encodeWords(words))
+		_, _, ok := s.QueryOn(QueryTerms{TimeIsBound: true}, nil, 2e9, encodeWords(words))
 		require.Equal(t, answered, ok, words)
 	}
-	s.SetReadAllowance(1)
-	_, long, ok := s.QueryOrBegin(nil, 2e9, encodeWords("DISKV.EXEC a 0 2 HGETALL h 2 PTTL a"))
+	_, long, ok := s.QueryOn(QueryTerms{TimeIsBound: true, Long: true, Allowance: 1}, nil, 2e9, encodeWords("DISKV.EXEC a 0 2 HGETALL h 2 PTTL a"))
 	require.False(t, ok, "a long read may meet the time later")
 	require.Nil(t, long)
 }

@@ -20,8 +20,7 @@ func (m *machine) tryRead(a [][]byte) (reply string, long *kv.LongRead, ok bool)
 	p, refusal := kv.Prepare(a)
 	require.Empty(m.t, string(refusal))
 	p.Command.MaxValue, p.Command.User = m.maxValue, m.user
-	m.store.SetReadAllowance(1)
-	out, long, ok := m.store.QueryOrBegin(nil, m.now, p.Command.Append(nil))
+	out, long, ok := m.store.QueryOn(kv.QueryTerms{Long: true, Allowance: 1}, nil, m.now, p.Command.Append(nil))
 	return string(out), long, ok
 }
 
@@ -243,9 +242,8 @@ func TestSideEffectsOfALongReadCountOnce(t *testing.T) {
 		var counted innerCommands
 		m.store.Listen(func(p kv.Publication) { misses = append(misses, string(p.Payload)) })
 		m.store.CountIn(&counted)
-		m.store.SetReadAllowance(allowance)
 		p, _ := kv.Prepare(execArgs(t, nil, "MGET k none", "HLEN big", "GET big", "MGET k absent"))
-		_, long, _ := m.store.QueryOrBegin(nil, m.now, p.Command.Append(nil))
+		_, long, _ := m.store.QueryOn(kv.QueryTerms{Long: true, Allowance: allowance}, nil, m.now, p.Command.Append(nil))
 		m.finishRead(long)
 		require.Equal(t, []string{"none", "absent"}, misses)
 		require.Equal(t, []string{"mget false", "hlen true", "get false", "mget false"}, counted.list)

@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -16,8 +15,8 @@ import (
 )
 
 const (
-	// readAllowance is the work after which a read starts again on a view.
-	readAllowance = 2 << 20
+	// ReadAllowance is the usual work after which a read starts again on a view.
+	ReadAllowance = 2 << 20
 	// attemptMemory is the same for its working memory, in bytes.
 	attemptMemory = 8 << 20
 	// unlimitedWork is more work than any read can do.
@@ -26,40 +25,34 @@ const (
 	fewKeys = 256
 )
 
-// queryTerms is what a member has said about its following queries.
-type queryTerms struct {
-	allowance   int   // see [Store.SetReadAllowance]
-	timeIsBound bool  // see [Store.OverestimateTime]
-	atReplica   bool  // see [Store.TryAsReplica]
-	mayRefuse   bool  // see [Store.AllowRefusals]
-	nextLimit   int64 // the same
+// QueryTerms is what a member says about one query. The zero value is a plain read at a known time.
+type QueryTerms struct {
+	// Long lifts the limit on work. A read that takes more work than Allowance returns as a [LongRead], which aliases the
+	// query. Scripts, and the few commands that need more than a view, keep their budget. No reply depends on the allowance.
+	Long      bool
+	Allowance int
+	// TimeIsBound means that the time of the query is only an upper bound. A query that would show the time then has
+	// no answer, like one that meets a key which expires before it.
+	TimeIsBound bool
+	// AtReplica makes a trial keep a new script to this member, as EVAL_RO does. That is for a member whose client would
+	// get a redirect in place of a slot.
+	AtReplica bool
+	// MayRefuse lets the query be any write, and get the refusal of full memory. It must then be linearizable for the whole
+	// state. NextLimit is the argument that [Store.LimitMemory] would get for the next batch.
+	MayRefuse bool
+	NextLimit int64
 }
 
-// SetReadAllowance sets the work after which [Store.QueryOrBegin] begins a long read; 0 means the
-// default. No reply depends on it.
-func (s *Store) SetReadAllowance(units int) { s.queries.allowance = units }
-
-// TryAsReplica sets whether trials keep new scripts to this member, as EVAL_RO does. That is for a member whose clients
-// would get a redirect in place of a slot.
-func (s *Store) TryAsReplica(atReplica bool) { s.queries.atReplica = atReplica }
-
-// reading is the way of a read, and its way to values on disk.
+// reading is the way of a query, and its way to values on disk.
 type reading struct {
 	exec.Way
-	step spill.Step // while it has its allowance
+	step  spill.Step // while it has its allowance
+	terms QueryTerms
 }
 
 // wayAt returns the way of a command outside the log, at a time in ns.
 func (s *Store) wayAt(mode command.Mode, now int64) exec.Way {
-	return exec.Way{
-		Mode: mode, Now: max(s.logTime, now) / nanosPerMilli, NowIsBound: s.queries.timeIsBound,
-		AtReplica: s.queries.atReplica, LogsMisses: s.stats.deletions.Held(),
-	}
-}
-
-// allowanceWith returns the budget of a read that may go on on a view.
-func (s *Store) allowanceWith(memory int) exec.Allowance {
-	return exec.Allowance{Work: cmp.Or(s.queries.allowance, readAllowance), Memory: memory}
+	return exec.Way{Mode: mode, Now: max(s.logTime, now) / nanosPerMilli, LogsMisses: s.stats.deletions.Held()}
 }
 
 // Query executes a read and appends its reply to dst, in RESP3. The query is
@@ -74,21 +67,31 @@ func (s *Store) allowanceWith(memory int) exec.Allowance {
 // The query may also be an EVAL, EVALSHA or FCALL, or a write that often changes nothing, such as LPOP. If it needs the log,
 // it has no effect, and its reply is empty.
 func (s *Store) Query(dst []byte, now int64, query []byte) (reply []byte, ok bool) {
-	reply, _, ok = s.query(reading{Way: s.wayAt(command.Query, now)}, dst, now, query)
+	reply, _, ok = s.QueryOn(QueryTerms{}, dst, now, query)
 	return reply, ok
 }
 
-// QueryOrBegin is [Store.Query] without a limit on work. A read that outlasts a short allowance
-// returns as a [LongRead], which aliases the query, and dst is unchanged. Scripts, and the few
-// commands that need more than a view, keep their budget.
+// QueryOrBegin is [Store.QueryOn] for a plain read of any length.
 func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
-	way := s.wayAt(command.FirstTry, now)
-	way.Allowance = s.allowanceWith(attemptMemory)
-	return s.tryRead(reading{way, spill.Attempt}, dst, now, query)
+	return s.QueryOn(QueryTerms{Long: true, Allowance: ReadAllowance}, dst, now, query)
+}
+
+// QueryOn is [Store.Query] on some terms. If it returns a long read, dst is unchanged.
+func (s *Store) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+	r := reading{Way: s.wayAt(command.Query, now), terms: terms}
+	r.NowIsBound = terms.TimeIsBound
+	r.AtReplica = terms.AtReplica
+	if !terms.Long {
+		return s.query(&r, dst, now, query)
+	}
+	r.Mode = command.FirstTry
+	r.Allowance = exec.Allowance{Work: terms.Allowance, Memory: attemptMemory}
+	r.step = spill.Attempt
+	return s.tryRead(&r, dst, now, query)
 }
 
 // tryRead answers a read with an allowance, on the short path if it can.
-func (s *Store) tryRead(r reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+func (s *Store) tryRead(r *reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
 	s.accesses = 0
 	if t := s.caches.reads.match(query); t != nil {
 		if reply, done := t.answer(s, &r.Way, dst, query); done {
@@ -100,7 +103,7 @@ func (s *Store) tryRead(r reading, dst []byte, now int64, query []byte) (reply [
 }
 
 // query decodes, admits and checks a query, and then runs it as a read or as a trial.
-func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
+func (s *Store) query(r *reading, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
 	outer := s.values.Begin(spill.Query)
 	defer s.values.Resume(outer)
 	defer s.endCommand()
@@ -118,13 +121,13 @@ func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []b
 		s.stats.requests++
 	}
 	if refusal == "" {
-		refusal = s.checkQuery(cmd, a)
+		refusal = s.checkQuery(cmd, a, r.terms.MayRefuse)
 	}
 	switch {
 	case refusal != "":
 		return resp.AppendError(dst, refusal), nil, true
 	case a.Write:
-		reply, retry := s.try(dst, now, a)
+		reply, retry := s.try(r, dst, a)
 		return reply, nil, !retry
 	}
 
@@ -146,9 +149,9 @@ func (s *Store) query(r reading, dst []byte, now int64, query []byte) (reply []b
 }
 
 // checkQuery returns the error for an admitted query that must not run now, or "".
-func (s *Store) checkQuery(cmd *Command, a *exec.Request) (refusal string) {
+func (s *Store) checkQuery(cmd *Command, a *exec.Request, mayRefuse bool) (refusal string) {
 	switch {
-	case !command.Runs(a.Spec) && a.Transaction == nil, a.Write && !s.mayBeTried(cmd, a):
+	case !command.Runs(a.Spec) && a.Transaction == nil, a.Write && !mayRefuse && !mayBeTried(cmd, a):
 		return command.ErrNotARead
 	case a.Keyed && !s.shards.Serves(a.Shard):
 		return s.shards.WrongShard(a.Shard)
@@ -180,7 +183,7 @@ func (s *Store) runQuery(way exec.Way, dst []byte, a *exec.Request) exec.Outcome
 }
 
 // readOrBegin runs the decoded read within its allowance, and moves it to a view if it takes longer.
-func (s *Store) readOrBegin(r reading, dst, query []byte, a *exec.Request) (reply []byte, long *LongRead, ok bool) {
+func (s *Store) readOrBegin(r *reading, dst, query []byte, a *exec.Request) (reply []byte, long *LongRead, ok bool) {
 	s.values.Resume(r.step)
 	if a.Transaction != nil {
 		s.exec.Counting.Defer()

@@ -66,20 +66,16 @@ func visitRead(s *Spec, t *request.Transaction, args [][]byte, visit func(key []
 // Ride executes a read between two commands of a slot, at the slot's log time. The read must be one that [Prepared.MayRide].
 // Like a logged command, it sees elements that blocked clients have not taken yet; see [Store.Yields].
 //
-// If the read takes long, needs a value from the disk, or onView is set, it returns as a [LongRead], and dst is unchanged.
+// If the read takes more work than its allowance, or needs a value from the disk, it returns as a [LongRead], and dst is unchanged.
 // If that read names all its keys, its view has only their shards.
-func (s *Store) Ride(dst, query []byte, onView bool) (reply []byte, long *LongRead) {
-	allowance := s.allowanceWith(riderMemory)
-	if onView {
-		allowance.Work = 0
-	}
-	return s.ride(dst, query, allowance, spill.Outside)
+func (s *Store) Ride(dst, query []byte, allowance int) (reply []byte, long *LongRead) {
+	return s.ride(dst, query, exec.Allowance{Work: allowance, Memory: riderMemory}, spill.Outside)
 }
 
-// ride is [Store.Ride] with the allowance beyond which the read takes a view, and its way to values on disk.
+// ride is [Store.Ride] with an allowance of memory too, and with its way to values on disk.
 func (s *Store) ride(dst, query []byte, allowance exec.Allowance, step spill.Step) (reply []byte, long *LongRead) {
 	way := exec.Way{Mode: command.Rider, Now: s.now(), Allowance: allowance}
-	reply, long, ok := s.tryRead(reading{way, step}, dst, s.logTime, query)
+	reply, long, ok := s.tryRead(&reading{Way: way, step: step}, dst, s.logTime, query)
 	if !ok {
 		panic("kv: a rider has to wait")
 	}

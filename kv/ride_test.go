@@ -45,12 +45,12 @@ func requireViewsKeepTheirPlaces(t *testing.T, reads []string) {
 		m.Store.Apply(nil, encode(write))
 		effects := m.Store.Effects()
 		for _, read := range reads {
-			reply, long := m.Store.Ride(nil, encode(read), false)
+			reply, long := m.Store.Ride(nil, encode(read), kv.ReadAllowance)
 			if long != nil { // the value is cold
 				reply = whole(long)
 			}
 			want = append(want, string(reply))
-			_, long = m.Store.Ride(nil, encode(read), true)
+			_, long = m.Store.Ride(nil, encode(read), 0)
 			require.True(t, long.Memory() < 8<<10 || read == "DBSIZE", read)
 			views = append(views, long)
 		}
@@ -67,7 +67,7 @@ func TestARiderPinsOnlyItsShards(t *testing.T) {
 	m.Store.RaiseLevel(release.Current)
 	m.Do("SETRANGE read 2000000 x")
 	m.Do("SETRANGE other 7000000 x")
-	_, long := m.Store.Ride(nil, (&kv.Command{Args: kvtest.Args(t, "GET read")}).Append(nil), true)
+	_, long := m.Store.Ride(nil, (&kv.Command{Args: kvtest.Args(t, "GET read")}).Append(nil), 0)
 	require.Zero(t, m.Store.Pinned(long))
 	m.Do("FLUSHALL")
 	require.InDelta(t, 2_000_000, m.Store.Pinned(long), 200_000)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv"
 )
 
 // call answers a script as a member does: with its trial, or else through the log. Time passes between the two.
@@ -71,10 +72,8 @@ func TestARepeatedQueryDrawsOnce(t *testing.T) {
 		m := newChancy(t)
 		query := m.encode("EVAL_RO", "if "+condition+" then redis.call('pttl', 'lease') return 1 end return 0", "0")
 		requireShare(t, condition, func() string {
-			m.Store.OverestimateTime(true)
-			reply, ok := m.Store.Query(nil, m.Now, query)
+			reply, _, ok := m.Store.QueryOn(kv.QueryTerms{TimeIsBound: true}, nil, m.Now, query)
 			if !ok {
-				m.Store.OverestimateTime(false)
 				reply, _ = m.Store.Query(nil, m.Now, query)
 			}
 			return string(reply)

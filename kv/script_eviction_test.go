@@ -46,7 +46,7 @@ func TestAScriptInUseOutlastsGeneratedOnes(t *testing.T) {
 				return m.log(execWords([]string{"EVALSHA", sha(hot), "0"})...), false
 			},
 			"replica": func(m *scripted) (string, bool) {
-				m.Store.TryAsReplica(true)
+				m.terms.AtReplica = true
 				return m.try("EVALSHA", sha(hot), "0"), false
 			},
 		} {

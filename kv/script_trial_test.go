@@ -28,6 +28,7 @@ var longSource = "return 1" + strings.Repeat(" ", 1024)
 type scripted struct {
 	*kvtest.Machine
 	stamps kv.Command
+	terms  kv.QueryTerms // of its trials
 }
 
 func newScripted(t *testing.T, level release.Level, lines ...string) *scripted {
@@ -51,7 +52,9 @@ func (m *scripted) encode(words ...string) []byte {
 // try returns the reply of a trial, which is empty if the script needs the log.
 func (m *scripted) try(words ...string) string {
 	m.T.Helper()
-	reply, long, ok := m.Store.QueryOrBegin([]byte("x"), m.Now, m.encode(words...))
+	terms := m.terms
+	terms.Long, terms.Allowance = true, kv.ReadAllowance
+	reply, long, ok := m.Store.QueryOn(terms, []byte("x"), m.Now, m.encode(words...))
 	require.True(m.T, ok && long == nil, words)
 	return string(reply[1:])
 }

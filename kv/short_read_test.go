@@ -26,13 +26,12 @@ type witness struct {
 func newWitness() *witness {
 	w := &witness{Store: New()}
 	w.RaiseLevel(release.Current)
-	w.SetReadAllowance(20_000)
 	w.Listen(func(Publication) { w.events++ })
 	return w
 }
 
-func (w *witness) read(now int64, cmd *Command, query []byte) string {
-	reply, long, ok := w.QueryOrBegin([]byte("earlier"), now, query)
+func (w *witness) read(now int64, bound bool, cmd *Command, query []byte) string {
+	reply, long, ok := w.QueryOn(QueryTerms{Long: true, Allowance: 20_000, TimeIsBound: bound}, []byte("earlier"), now, query)
 	if long != nil {
 		for part := range long.Parts {
 			reply = append(reply, part...)
@@ -94,13 +93,11 @@ func TestShortPathAgreesWithTheFullOne(t *testing.T) {
 				query = query[:len(query)+2-chance.IntN(8)]
 			}
 			at, bound := now+chance.Int64N(2e9)-5e8, chance.IntN(4) == 0
-			short.OverestimateTime(bound)
-			full.OverestimateTime(bound)
 			full.caches.reads.forget()
 			if short.caches.reads.match(query) != nil {
 				matched++
 			}
-			require.Equal(t, full.read(at, &cmd, query), short.read(at, &cmd, query), "round %d: %.40q", round, cmd.Args)
+			require.Equal(t, full.read(at, bound, &cmd, query), short.read(at, bound, &cmd, query), "round %d: %.40q", round, cmd.Args)
 		}
 	}
 	require.Greater(t, matched, 4*rounds)
@@ -112,7 +109,7 @@ func TestShortPathAllocatesNothing(t *testing.T) {
 	s.QueryOrBegin(nil, 0, encodeLine("GET other"))
 	done := false
 	require.Zero(t, testing.AllocsPerRun(10, func() {
-		reply, done = s.caches.reads.match(query).answer(s, &exec.Way{Mode: command.FirstTry, Allowance: s.allowanceWith(attemptMemory)}, reply[:0], query)
+		reply, done = s.caches.reads.match(query).answer(s, &exec.Way{Mode: command.FirstTry, Allowance: exec.Allowance{Work: ReadAllowance, Memory: attemptMemory}}, reply[:0], query)
 	}))
 	require.True(t, done)
 	require.Equal(t, "$1\r\n2\r\n", string(reply))

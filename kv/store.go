@@ -68,7 +68,6 @@ type Store struct {
 	caches    caches
 	scripting scripting.Scripts
 	plan      plan
-	queries   queryTerms
 	lowDisk   shortage.Disk
 	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop

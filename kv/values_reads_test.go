@@ -14,8 +14,7 @@ import (
 
 // beginLong returns a read that has moved to a view.
 func (m diskMachine) beginLong(line string) *kv.LongRead {
-	m.Store.SetReadAllowance(1)
-	_, long, _ := m.Store.QueryOrBegin(nil, m.Now, new(kv.Command{Args: args(m.T, line)}).Append(nil))
+	_, long, _ := m.Store.QueryOn(kv.QueryTerms{Long: true, Allowance: 1}, nil, m.Now, new(kv.Command{Args: args(m.T, line)}).Append(nil))
 	require.NotNil(m.T, long, line)
 	m.T.Cleanup(long.Close)
 	return long

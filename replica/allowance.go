@@ -24,8 +24,10 @@ type Allowance struct {
 	AllKeys bool
 	// Tentative lets the machine decline a query with an empty reply. That query is Declined, and all later ones are Deferred.
 	Tentative bool
-	// Refusals lets a [Refusing] machine refuse the writes among those queries. They must arrive together.
+	// Refusals lets a [Querying] machine refuse the writes among those queries. They must arrive together.
 	Refusals bool
+	// Redirects means that the driver sends a declined query to the log only if this member leads.
+	Redirects bool
 
 	inTurn bool         // with Refusals: the earlier writes are applied
 	leased bool         // its queries try the lease, so all later ones pass the same queue

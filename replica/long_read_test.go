@@ -12,8 +12,8 @@ type viewingMachine struct {
 	open int // long reads
 }
 
-func (m *viewingMachine) QueryOrBegin(dst []byte, now int64, query []byte) ([]byte, LongRead, bool) {
-	if string(query) == "long" {
+func (m *viewingMachine) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) ([]byte, LongRead, bool) {
+	if terms.Long && string(query) == "long" {
 		m.open++
 		return dst, m, true
 	}
@@ -47,4 +47,35 @@ func TestLongReadDefersLaterQueriesAndWaitsForRoom(t *testing.T) {
 	require.Equal(t, Done, m.outcome("second"))
 	require.NotNil(t, second.Begun)
 	require.Equal(t, 2, machine.open)
+}
+
+// termsMachine keeps the terms of its last query.
+type termsMachine struct {
+	*leasingMachine
+	last QueryTerms
+}
+
+func (m *termsMachine) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) ([]byte, LongRead, bool) {
+	m.last = terms
+	reply, ok := m.Query(dst, now, query)
+	return reply, nil, ok
+}
+
+func TestEachQueryHasTheTermsOfItsAllowance(t *testing.T) {
+	g, follower := leased(t)
+	for m, leads := range map[*member]bool{g.leader(): true, follower: false} {
+		machine := &termsMachine{leasingMachine: m.r.Machine().(*leasingMachine)}
+		m.r.machine = resolve(machine)
+		termsOf := func(token string, a Allowance) QueryTerms {
+			a.Bytes = 1 << 20
+			m.r.ReadHere(token, []byte("get a"), &a)
+			m.carryOut()
+			g.settle()
+			require.Equal(t, Done, m.outcome(token))
+			return machine.last
+		}
+		require.True(t, termsOf("refusable", Allowance{Refusals: true}).MayRefuse)
+		require.Equal(t, QueryTerms{Long: true, AtReplica: !leads}, termsOf("redirected", Allowance{Long: true, Redirects: true}))
+		require.Zero(t, termsOf("plain", Allowance{}))
+	}
 }

@@ -145,10 +145,20 @@ type Image interface {
 	Records(add func(record []byte) error) error
 }
 
-// Viewing is a state machine that can answer queries of any size.
-type Viewing interface {
-	// QueryOrBegin is Query, but returns a LongRead instead of the reply if the query takes long.
-	QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long LongRead, ok bool)
+// Querying is a state machine that takes the terms of each query.
+type Querying interface {
+	// QueryOn is Query on some terms.
+	QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) (reply []byte, long LongRead, ok bool)
+}
+
+// QueryTerms is what a replica says about one query.
+type QueryTerms struct {
+	Long        bool // the machine may return a LongRead instead of the reply if the query takes long
+	TimeIsBound bool // the time is only an upper bound, so a query that would show it is not ok
+	AtReplica   bool // if the machine declines the query, its client gets a redirect in place of a slot
+	MayRefuse   bool // see [Allowance.Refusals]
+	// NextLimit is the memory limit of the next batch. It is set only with MayRefuse.
+	NextLimit int64
 }
 
 // Pausing is a state machine that can pause within a command or a query. Pauses must affect
@@ -199,7 +209,7 @@ type machine struct {
 	evicting    Evicting
 	leaping     Leaping
 	leasing     Leasing
-	refusing    Refusing
+	querying    Querying
 	levelled    Levelled
 	numbering   Numbering
 	pausing     Pausing
@@ -211,9 +221,6 @@ type machine struct {
 	uncapped    Uncapped
 	undoable    Undoable
 	values      cold.Machine
-	viewing     Viewing
-
-	timeIsBound bool // the last value for OverestimateTime
 }
 
 func resolve(s StateMachine) machine {
@@ -227,7 +234,7 @@ func resolve(s StateMachine) machine {
 	m.evicting, _ = s.(Evicting)
 	m.leaping, _ = s.(Leaping)
 	m.leasing, _ = s.(Leasing)
-	m.refusing, _ = s.(Refusing)
+	m.querying, _ = s.(Querying)
 	m.levelled, _ = s.(Levelled)
 	m.numbering, _ = s.(Numbering)
 	m.pausing, _ = s.(Pausing)
@@ -238,7 +245,6 @@ func resolve(s StateMachine) machine {
 	m.tracer, _ = s.(CommandTracer)
 	m.uncapped, _ = s.(Uncapped)
 	m.undoable, _ = s.(Undoable)
-	m.viewing, _ = s.(Viewing)
 	if v, ok := s.(spilling); ok {
 		m.values = v.Values()
 	}
@@ -279,17 +285,4 @@ func (m *machine) limitWorkingMemory(bytes int64) {
 	if m.bounded != nil {
 		m.bounded.LimitWorkingMemory(cmp.Or(bytes, sizing.MinWorking))
 	}
-}
-
-// query appends the reply of a query to dst, or begins a long read if that is allowed.
-func (m *machine) query(dst []byte, now int64, q *query) (reply []byte, long LongRead, ok bool) {
-	if q.atIsBound != m.timeIsBound {
-		m.timeIsBound = q.atIsBound
-		m.leasing.OverestimateTime(q.atIsBound)
-	}
-	if q.allow.Long && m.viewing != nil {
-		return m.viewing.QueryOrBegin(dst, now, q.bytes)
-	}
-	reply, ok = m.Query(dst, now, q.bytes)
-	return reply, nil, ok
 }

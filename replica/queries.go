@@ -297,3 +297,17 @@ func (r *Replica) proposeTime() bool {
 	r.reads.timeProposed(slot, ok)
 	return ok
 }
+
+// queryMachine appends the reply of a query to dst, or begins a long read if that is allowed.
+func (r *Replica) queryMachine(dst []byte, q *query) (reply []byte, long LongRead, ok bool) {
+	now := max(q.at, r.clock.Applied())
+	if r.machine.querying == nil {
+		reply, ok = r.machine.Query(dst, now, q.bytes)
+		return reply, nil, ok
+	}
+	terms := QueryTerms{Long: q.allow.Long, TimeIsBound: q.atIsBound, AtReplica: q.allow.Redirects && !r.leading, MayRefuse: q.allow.Refusals}
+	if terms.MayRefuse {
+		terms.NextLimit = r.memory.nextBatchLimit(r.Members())
+	}
+	return r.machine.querying.QueryOn(terms, dst, now, q.bytes)
+}

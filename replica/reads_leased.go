@@ -12,14 +12,12 @@ import (
 
 // Leasing is a state machine whose queries a member may answer under a lease.
 type Leasing interface {
+	Querying // because a lease gives only a bound of the time
 	// LocalReads reports whether the group wants that.
 	LocalReads() bool
 	// Footprint calls visit for the keys that a command may change, or that a query may read. It returns false
 	// if there may be others. It may be called during a pause.
 	Footprint(command []byte, visit func(key []byte)) (named bool)
-	// OverestimateTime says whether the time of the following queries is only an upper bound. Those that would
-	// show it are then not ok.
-	OverestimateTime(over bool)
 }
 
 // ReadPath is the way in which a member has made sure that a read is linearizable.

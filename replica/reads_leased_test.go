@@ -13,13 +13,9 @@ import (
 )
 
 // leasingMachine names the second word as the key. The key * stands for all, and the query ttl shows the time.
-type leasingMachine struct {
-	*originMachine
-	bound bool
-}
+type leasingMachine struct{ *originMachine }
 
-func (m *leasingMachine) LocalReads() bool           { return m.items["leases"].value != "off" }
-func (m *leasingMachine) OverestimateTime(over bool) { m.bound = over }
+func (m *leasingMachine) LocalReads() bool { return m.items["leases"].value != "off" }
 
 func (m *leasingMachine) Footprint(command []byte, visit func([]byte)) bool {
 	_, body, _ := origin.Cut(command)
@@ -31,11 +27,12 @@ func (m *leasingMachine) Footprint(command []byte, visit func([]byte)) bool {
 	return words[1] != "*"
 }
 
-func (m *leasingMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
-	if m.bound && strings.HasPrefix(string(query), "ttl") {
-		return dst, false
+func (m *leasingMachine) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) ([]byte, LongRead, bool) {
+	if terms.TimeIsBound && strings.HasPrefix(string(query), "ttl") {
+		return dst, nil, false
 	}
-	return m.originMachine.Query(dst, now, query)
+	reply, ok := m.Query(dst, now, query)
+	return reply, nil, ok
 }
 
 // leased returns a group whose members have leases, and one of its followers.

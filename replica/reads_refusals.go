@@ -14,12 +14,6 @@ import (
 //  2. It waits for the writes that were under way at this member when it arrived. A server with one thread would have run those first.
 //  3. The machine learns the limit of the next batch, which may have risen.
 
-// Refusing is a state machine that can refuse a write in a query.
-type Refusing interface {
-	// AllowRefusals says whether it may do so in the following queries. nextLimit is the memory limit of the next batch.
-	AllowRefusals(allowed bool, nextLimit int64)
-}
-
 // earlierWrites describes the writes that were under way at some time.
 type earlierWrites struct {
 	at    time.Duration
@@ -77,13 +71,4 @@ func (r *Replica) releaseBehindWrites() {
 		}
 	}
 	r.reads.behindWrites = slices.Delete(list, 0, n)
-}
-
-// queryMachine runs a query, and permits refusals if its allowance does.
-func (r *Replica) queryMachine(dst []byte, q *query) (reply []byte, long LongRead, ok bool) {
-	if refusing := r.machine.refusing; refusing != nil && q.allow.Refusals {
-		refusing.AllowRefusals(true, r.memory.nextBatchLimit(r.Members()))
-		defer refusing.AllowRefusals(false, 0)
-	}
-	return r.machine.query(dst, max(q.at, r.clock.Applied()), q)
 }

@@ -46,13 +46,13 @@ func (m *coldMachine) Apply(dst, command []byte) []byte {
 	return m.leasingMachine.Apply(dst, command)
 }
 
-func (m *coldMachine) Query(dst []byte, now int64, query []byte) ([]byte, bool) {
+func (m *coldMachine) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) ([]byte, LongRead, bool) {
 	for _, key := range strings.Fields(string(query))[1:] {
 		if err := m.disk.Open(key, false); err != nil {
-			return fmt.Append(dst, err), !errors.Is(err, cold.ErrLater)
+			return fmt.Append(dst, err), nil, !errors.Is(err, cold.ErrLater)
 		}
 	}
-	return m.leasingMachine.Query(dst, now, query)
+	return m.leasingMachine.QueryOn(terms, dst, now, query)
 }
 
 func (m *member) disk() *fakecold.Machine { return m.r.Machine().(*coldMachine).disk }

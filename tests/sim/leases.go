@@ -47,9 +47,6 @@ func (m keyMachine) Footprint(command []byte, visit func([]byte)) bool {
 	return m.store.Footprint(command, visit)
 }
 
-// OverestimateTime implements replica.Leasing.
-func (m keyMachine) OverestimateTime(over bool) { m.store.OverestimateTime(over) }
-
 const leaseSetting = "local-reads"
 
 func switchesLeases(command []byte) bool { return bytes.Contains(command, []byte(leaseSetting)) }

@@ -1,15 +1,21 @@
 package sim
 
-import "diskv/replica"
+import (
+	"diskv/datadir"
+	"diskv/replica"
+)
 
 // A single read of a plain client may continue on a view. It runs much later, while writes,
 // snapshots and long commands go on, and must still show the state of its beginning.
 
-// QueryOrBegin implements replica.Viewing.
-func (m keyMachine) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte, long replica.LongRead, ok bool) {
-	m.store.SetReadAllowance(1 << m.node.w.long.dice.IntN(14))
+// QueryOn implements replica.Querying.
+func (m keyMachine) QueryOn(terms replica.QueryTerms, dst []byte, now int64, query []byte) (reply []byte, long replica.LongRead, ok bool) {
+	allowance := 0
+	if terms.Long {
+		allowance = 1 << m.node.w.long.dice.IntN(14)
+	}
 	reply, ok = m.observeQuery(dst, query, func() ([]byte, bool) {
-		reply, begun, ok := m.store.QueryOrBegin(dst, now, query)
+		reply, begun, ok := m.store.QueryOn(datadir.StoreTerms(terms, allowance), dst, now, query)
 		if begun != nil {
 			long = begun
 		}

@@ -12,11 +12,6 @@ import (
 // In runs about scripts, half of the trials may get the refusal of full memory. Any write may have freed some, so the state of
 // such a refusal must have each write that another member had applied, or that was under way at its own member, when it arrived.
 
-// AllowRefusals implements replica.Refusing.
-func (m keyMachine) AllowRefusals(allowed bool, nextLimit int64) {
-	m.store.AllowRefusals(allowed, nextLimit)
-}
-
 // fillMemory gives all members too little memory for a while.
 func (w *group) fillMemory(d dice) {
 	leader := w.leader()

@@ -73,8 +73,11 @@ func (m keyMachine) Ride(dst, query []byte, onView bool) (reply []byte, long rep
 	m.carrier = r.carrier
 	r.slot = paxos.Slot(m.slot)
 	m.cost(query)
-	m.store.SetReadAllowance(1 << (6 + w.riderDice.IntN(14)))
-	reply, begun := m.store.Ride(dst, query, onView)
+	allowance := 1 << (6 + w.riderDice.IntN(14))
+	if onView {
+		allowance = 0
+	}
+	reply, begun := m.store.Ride(dst, query, allowance)
 	if begun == nil {
 		return reply, nil
 	}

@@ -263,8 +263,7 @@ func TestLongSearchKeepsItsView(t *testing.T) {
 	m.fill(1500)
 	const line = "FT.SEARCH i a1|@t:{t2} SORTBY n DESC LIMIT 0 2000"
 	want := m.do(line)
-	m.store.SetReadAllowance(1)
-	_, long, _ := m.store.QueryOrBegin(nil, 0, m.encode(kvtest.Args(t, line)))
+	_, long, _ := m.store.QueryOn(kv.QueryTerms{Long: true, Allowance: 1}, nil, 0, m.encode(kvtest.Args(t, line)))
 	require.NotNil(t, long)
 	for i := range 700 {
 		m.do(fmt.Sprintf("HSET d:%d t x w y n 0", 2*i))

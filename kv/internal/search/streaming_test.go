@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/release"
+	"diskv/kv"
 	"diskv/tests/support/kvtest"
 	"diskv/tests/support/size"
 )
@@ -48,8 +49,7 @@ func (m *machine) logged(line string) (reply string, spent int64) {
 
 // viewed runs a line on a view, and returns its reply and its peak of memory.
 func (m *machine) viewed(line string) (reply string, memory int64) {
-	m.store.SetReadAllowance(1)
-	_, long, _ := m.store.QueryOrBegin(nil, 0, m.encode(kvtest.Args(m.tb, line)))
+	_, long, _ := m.store.QueryOn(kv.QueryTerms{Long: true, Allowance: 1}, nil, 0, m.encode(kvtest.Args(m.tb, line)))
 	defer long.Close()
 	var out []byte
 	for part := range long.Parts {

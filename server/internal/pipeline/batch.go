@@ -368,6 +368,7 @@ func (b *batch) submit(r *replica.Replica) {
 	}
 	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil, Tentative: true}
 	b.allow.Refusals = b.refusable
+	b.allow.Redirects = !b.member.Router.View().Forwards
 	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
 	part := b.usePart(b.nextPart(r))
 	if b.kind == writes {

@@ -13,9 +13,7 @@ import (
 // observeScripts lets the present store tell the forecast about its scripts. It runs on the event loop.
 func (m *Member) observeScripts(r *replica.Replica) {
 	if !m.Options.Shardmaster() && !r.Paused() {
-		_, _, leading := r.Leader()
 		node.StoreOf(r).ObserveScripts(m.noteScript)
-		node.StoreOf(r).TryAsReplica(!leading && !m.Router.View().Forwards)
 	}
 }
 
