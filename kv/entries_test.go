@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/redis/relay"
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 )
 
@@ -46,5 +48,37 @@ func TestTheFormsThatAreOftenIdle(t *testing.T) {
 		words := bytes.Fields([]byte(line))
 		named, _ := Lookup(words[0])
 		require.Equal(t, want, named.IsOftenIdle(words), line)
+	}
+}
+
+// A proxy lets a pop return behind a later write only if that keeps the data.
+func TestTheWritesThatKeepTheDataAgreeWithTheTable(t *testing.T) {
+	for _, s := range Commands().All() {
+		if !s.IsWrite() && s.Flags&PubSub == 0 {
+			continue
+		}
+		_, hasReadOnlyForm := Lookup([]byte(s.Name + "_ro"))
+		want := hasReadOnlyForm && !s.RunsScript() || s.Flags&PubSub != 0 || s.Name == "getex"
+		require.Equal(t, want, relay.KeepsData([][]byte{[]byte(s.Name), []byte("k")}), "update relay.KeepsData for %s", s.Name)
+	}
+}
+
+func TestOnlyTheFormsWithoutAnEffectKeepTheData(t *testing.T) {
+	for _, line := range []string{
+		"SORT list", "SORT list ALPHA DESC LIMIT 0 1", "SORT list store to",
+		"GEORADIUS places 1 1 9 km", "GEORADIUS places 1 1 9 km STORE to", "GEORADIUS places 1 1 9 km STOREDIST to",
+		"GEORADIUSBYMEMBER places a 9 km WITHDIST", "GEORADIUSBYMEMBER places a 9 km STORE to", "GEORADIUSBYMEMBER places a 9 km storedist to",
+		"BITFIELD text GET u4 0", "BITFIELD text GET u4 0 SET u4 0 1", "BITFIELD text OVERFLOW SAT INCRBY u4 0 1",
+		"GETEX text", "GETEX text PERSIST", "GETEX text EX 5",
+	} {
+		s := New()
+		s.RaiseLevel(release.Current)
+		s.Begin(1, 1e9)
+		for _, setup := range []string{"RPUSH list 2 1", "GEOADD places 1 1 a", "SET text abc EX 100"} {
+			s.Apply(nil, encodeWords(setup))
+		}
+		s.Begin(2, 2e9)
+		require.NotEqual(t, byte('-'), s.Apply(nil, encodeWords(line))[0], line)
+		require.Equal(t, s.Effects() == 0, relay.KeepsData(bytes.Fields([]byte(line))), line)
 	}
 }

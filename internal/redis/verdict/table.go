@@ -52,6 +52,14 @@ const (
 	EndsWrites
 )
 
+// The questions that several columns answer.
+const (
+	// NotRun means that the state or the role of a member has kept the command from running, so MONITOR does not show it.
+	NotRun = passes | elsewhere | invitesRetry
+	// OfOneMember means that the error comes from an election or from one member, so another member may answer.
+	OfOneMember = elsewhere | unknown | invitesRetry
+)
+
 // These columns go together.
 const (
 	lost     = LosesRead | NotOfRedis

@@ -1,12 +1,14 @@
 package verdict
 
 import (
+	"cmp"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -170,4 +172,20 @@ func TestAskingAllocatesNothing(t *testing.T) {
 	reply := resp.AppendError(nil, OverTimeLimit)
 	require.Zero(t, testing.AllocsPerRun(10, func() { EndsCount.HasReply(reply) }))
 	require.Zero(t, testing.AllocsPerRun(10, func() { InvitesRetry(TryAgain) }))
+}
+
+func TestTheQuestionsOfSeveralColumnsGoByTheCode(t *testing.T) {
+	for question, codes := range map[Column][]string{
+		NotRun:      {"OOM", "MISCONF", "NOREPLICAS", "READONLY", "NOPERM", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING"},
+		OfOneMember: {"UNKNOWNRESULT", "MOVED", "TRYAGAIN", "CLUSTERDOWN", "LOADING"},
+	} {
+		for _, code := range codes {
+			require.True(t, question.Has(code+" any words"), code)
+		}
+		for _, r := range table {
+			text := cmp.Or(example(r.pattern.named), r.pattern.code)
+			code, _, _ := strings.Cut(text, " ")
+			require.Equal(t, slices.Contains(codes, code), question.Has(text), text)
+		}
+	}
 }

@@ -1,8 +1,8 @@
 package pipeline
 
 import (
-	"bytes"
 
+	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
 )
@@ -34,20 +34,9 @@ func (l *recorder) trace(cmd *command.Command) {
 
 // traceAnswered shows an untraced request, unless its reply says that it was not executed.
 func (l *recorder) traceAnswered(req *request) {
-	if !refusesExecution(req.reply) {
+	if !verdict.NotRun.HasReply(req.reply) {
 		l.member.Monitors.Trace(req.Command.DB, l.session.Addr, req.Command.Args, false)
 	}
-}
-
-func refusesExecution(reply []byte) bool {
-	if !command.IsError(reply) {
-		return false
-	}
-	switch code, _, _ := bytes.Cut(reply[1:], []byte(" ")); string(code) {
-	case "OOM", "MISCONF", "NOREPLICAS", "READONLY", "NOPERM", "MOVED":
-		return true
-	}
-	return invitesRetry(reply)
 }
 
 // traces reports whether this member is the one of its group that shows a command. That is the

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/state/switchover"
 	"diskv/internal/wire"
 )
@@ -48,7 +49,7 @@ const memberPatience = 3 * time.Second
 func (g *group) ask(ctx context.Context, words ...string) (v resp.Value, err error) {
 	for end := g.out.now() + g.out.timeout; ; g.members = append(g.members[1:], g.members[0]) {
 		v, err = g.askOne(ctx, g.members[0], words...)
-		if reply, refused := errors.AsType[resp.ErrorReply](err); err == nil || refused && !slices.Contains(passingCodes, reply.Code()) {
+		if reply, refused := errors.AsType[resp.ErrorReply](err); err == nil || refused && !isPassing(reply) {
 			return v, err
 		}
 		givesUp := g.out.now() > end
@@ -80,8 +81,10 @@ func (g *group) refusal(ctx context.Context) string {
 	return ""
 }
 
-// passingCodes are the errors of an election, or of one member.
-var passingCodes = []string{"CLUSTERDOWN", "TRYAGAIN", "UNKNOWNRESULT", "LOADING", "BUSY", "MOVED"}
+// isPassing reports whether another member may answer after an error.
+func isPassing(reply resp.ErrorReply) bool {
+	return verdict.OfOneMember.Has(string(reply)) || reply.Code() == "BUSY"
+}
 
 // info returns the INFO of a member that has a leader, and makes the leader the next one to be asked.
 func (g *group) info(ctx context.Context) (info, error) {
