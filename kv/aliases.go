@@ -18,19 +18,18 @@ type Flags = command.Flags
 
 // The flags, with the words of COMMAND.
 const (
-	Write       = command.Write       // changes keys: goes through the log
-	ReadOnly    = command.ReadOnly    // reads keys
-	DenyOOM     = command.DenyOOM     // may need more memory or disk
-	Admin       = command.Admin       // for operators
-	PubSub      = command.PubSub      // about channels
-	NoScript    = command.NoScript    // not in scripts
-	Blocking    = command.Blocking    // may wait
-	Loading     = command.Loading     // allowed while data is loaded
-	Stale       = command.Stale       // allowed on a replica that lags
-	Fast        = command.Fast        // constant or logarithmic time
-	NoAuth      = command.NoAuth      // allowed before a log-in
-	NoMulti     = command.NoMulti     // not in transactions
-	MovableKeys = command.MovableKeys // FirstKey, LastKey and Step do not name all keys
+	Write    = command.Write    // changes keys: goes through the log
+	ReadOnly = command.ReadOnly // reads keys
+	DenyOOM  = command.DenyOOM  // may need more memory or disk
+	Admin    = command.Admin    // for operators
+	PubSub   = command.PubSub   // about channels
+	NoScript = command.NoScript // not in scripts
+	Blocking = command.Blocking // may wait
+	Loading  = command.Loading  // allowed while data is loaded
+	Stale    = command.Stale    // allowed on a replica that lags
+	Fast     = command.Fast     // constant or logarithmic time
+	NoAuth   = command.NoAuth   // allowed before a log-in
+	NoMulti  = command.NoMulti  // not in transactions
 )
 
 // The flags that COMMAND does not list.
@@ -70,9 +69,6 @@ const (
 
 // OutOfMemory is the error reply to a growing command above the memory limit.
 const OutOfMemory = command.OutOfMemory
-
-// Events is the setting notify-keyspace-events.
-type Events = command.Events
 
 // MigrateOptions are the arguments of MIGRATE.
 type MigrateOptions = command.MigrateOptions
@@ -135,15 +131,8 @@ const (
 	ForSlaveOf   = request.ForSlaveOf
 )
 
-// Audience is a set of kinds of subscribers that a group may have.
-type Audience = request.Audience
-
-// The kinds of subscribers.
-const (
-	ChannelAudience = request.ChannelAudience
-	ShardAudience   = request.ShardAudience
-	FullAudience    = request.FullAudience
-)
+// FullAudience has all kinds of subscribers that a group may have.
+const FullAudience = request.FullAudience
 
 // The limits of a command and of a transaction at feature level 0.1.
 const (
@@ -154,9 +143,7 @@ const (
 
 // The names of package exec that callers need.
 type (
-	// Tally counts the commands inside transactions and scripts.
-	Tally = exec.Tally
-	// Profiler is a [Tally] that also takes times.
+	// Profiler is an [exec.Tally] that also takes times.
 	Profiler = exec.Profiler
 	// Inner is an executed command of a transaction or script.
 	Inner = exec.Inner

@@ -9,6 +9,7 @@ import (
 	"diskv/internal/state/audience"
 	"diskv/internal/state/clienttag"
 	"diskv/kv"
+	"diskv/kv/internal/request"
 )
 
 // The fuzzer gives a store arbitrary log entries, and arbitrary commands in
@@ -23,7 +24,7 @@ func FuzzApply(f *testing.F) {
 		{Client: clienttag.New("h:1", "n"), Follows: true, LowDisk: true},
 		{OpensCount: true, ReplyBound: 0x10002},
 		{Follows: true, LowDisk: true, Counted: true},
-		{Audience: kv.ShardAudience},
+		{Audience: request.ShardAudience},
 		{Counts: audience.AppendCount([]byte{1}, audience.TopicOf(audience.Pattern, []byte("*")), 2)},
 		{Session: kv.NewSessionID(epoch, 1), Seq: 2, User: "u", UserBorn: 7, Owner: kv.OwnedByMembers, Purpose: kv.ForMigrate},
 	} {

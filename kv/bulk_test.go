@@ -155,7 +155,7 @@ func TestManyKnownMembersAreNoChange(t *testing.T) {
 	applyArgs(s, args...)
 	s.ResetUnsaved()
 	require.Equal(t, ":0\r\n", applyArgs(s, append(args, slices.Repeat(args[2:], 1000)...)...))
-	require.Zero(t, s.Unsaved())
+	require.Zero(t, s.Counts().Unsaved)
 }
 
 func TestBulkCombinationsEqualSearches(t *testing.T) {

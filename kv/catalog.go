@@ -56,13 +56,7 @@ func (catalog) Footprint(args [][]byte, visit func(key []byte)) (named bool) {
 var moreServerCommands = []string{"asking", "debug", "echo", "lolwut", "memory", "pfselftest", "ping", "readonly", "readwrite", "sentinel", "time", "wait", "waitaof"}
 
 func ofMember(word []byte) bool {
-	lower := slices.Clone(word[:min(len(word), 32)]) // no name is that long
-	for i, b := range lower {
-		if 'A' <= b && b <= 'Z' {
-			lower[i] = b - 'A' + 'a'
-		}
-	}
-	name := string(lower)
+	name := scripting.LowerName(word)
 	return strings.HasPrefix(name, "diskv.") || slices.Contains(scripting.ServerCommands, name) || slices.Contains(moreServerCommands, name)
 }
 

@@ -42,7 +42,7 @@ func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
 		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &second, nil))))
 	}
 	require.Equal(t, "+OK\r\n", string(a.Apply(nil, AppendFreeze(nil, 2, 2, 0, 1<<30))))
-	out, _ := a.Outgoing(2, 2, 0)
+	out, _ := a.Shards().Outgoing(2, 2, 0)
 	return &transfer{from: out, to: b}
 }
 

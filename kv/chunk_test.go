@@ -13,6 +13,7 @@ import (
 
 	"diskv/internal/golden"
 	"diskv/kv"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 )
 
@@ -35,7 +36,7 @@ func goldenMove(t *testing.T) (a, b *machine, o *kv.Outgoing) {
 	a.take(c[2], nil)
 	b.take(c[2], c[1])
 	require.Equal(t, "+OK\r\n", a.freeze(2, 2, 0))
-	o, ok := a.store.Outgoing(2, 2, 0)
+	o, ok := a.store.Shards().Outgoing(2, 2, 0)
 	require.True(t, ok)
 	return a, b, o
 }
@@ -230,10 +231,10 @@ func TestADamagedChunkChangesNothing(t *testing.T) {
 	}
 	bad := bytes.Clone(chunk[:len(chunk)-4])
 	bad[20]++
-	require.Contains(t, install(seal(bad)), "-"+kv.CodeStaleChunk+" ", "for another group")
+	require.Contains(t, install(seal(bad)), "-"+sharding.CodeStaleChunk+" ", "for another group")
 	require.Equal(t, before, b.store.Migration())
 	require.Equal(t, "+OK\r\n", install(chunk))
-	require.Contains(t, install(chunk), "-"+kv.CodeStaleChunk+" ")
+	require.Contains(t, install(chunk), "-"+sharding.CodeStaleChunk+" ")
 	require.Equal(t, "$1\r\n2\r\n", b.do("GET foo"))
 	require.Equal(t, ":1\r\n", a.do("DBSIZE"))
 }
@@ -251,7 +252,7 @@ func TestChunkSizeLimit(t *testing.T) {
 	a.take(c[2], nil)
 	b.take(c[2], c[1])
 	a.freeze(2, 2, 0)
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	for _, limit := range []int{5000, 1 << 16, kv.MaxChunk, 10 * kv.MaxChunk} {
 		var cursor []byte
 		for {

@@ -20,7 +20,7 @@ func TestValidCollectionsPassTheChecksOfChunks(t *testing.T) {
 	want := a.store.Image().DataDigest()
 	a.take(c[2], nil)
 	a.freeze(2, 2, 0)
-	out, _ := a.store.Outgoing(2, 2, 0)
+	out, _ := a.store.Shards().Outgoing(2, 2, 0)
 	for _, limit := range []int{0, 300, kv.MaxChunk} {
 		b := newGroup(t, 2)
 		b.store.RaiseLevel(release.Second)

@@ -32,9 +32,9 @@ func TestClientNeedsItsLevel(t *testing.T) {
 	m.client = clienttag.New("h:1", "")
 	require.Contains(t, m.do("SET k v"), "-ERR malformed command in the log", "as in release 0.4")
 	m.store.RaiseLevel(release.LoggedClients)
-	require.True(t, m.store.LogsClients())
+	require.NotZero(t, m.store.Settings().LogClients)
 	m.mustDo("DISKV.SETTINGS log-clients no")
-	require.False(t, m.store.LogsClients())
+	require.Zero(t, m.store.Settings().LogClients)
 }
 
 // BenchmarkClientOfAPipeline measures the steps that handle the client of a piped SET: its encoding, its frame, and the

@@ -68,7 +68,7 @@ func TestCollectionLargerThanAChunkMigrates(t *testing.T) {
 	a.take(c[2], nil)
 	a.freeze(2, 2, 0)
 	b.take(c[2], c[1])
-	o, _ := copyOf(t, a.store).Outgoing(2, 2, 0)
+	o, _ := copyOf(t, a.store).Shards().Outgoing(2, 2, 0)
 	chunks := 0
 	for ; len(b.store.Migration().Incoming) > 0; chunks++ {
 		require.Contains(t, b.do("HLEN {t}h"), "WRONGSHARD")
@@ -92,7 +92,7 @@ func TestAChunkHasABoundedNumberOfEntries(t *testing.T) {
 	a.fillHash("h", 30_000, "v")
 	a.take(c[2], nil)
 	a.freeze(2, 2, 0)
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	chunksAt := func(level release.Level) (chunks int) {
 		b := newGroup(t, 2)
 		b.take(c[2], c[1])
@@ -238,7 +238,7 @@ func TestEveryTypeMigratesInParts(t *testing.T) {
 	a.freeze(2, 2, 0)
 	b.now *= 2
 	b.take(c[2], c[1])
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	for ; len(b.store.Migration().Incoming) > 0; b.store = copyOf(t, b.store) {
 		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 2<<10)
 		require.NoError(t, err)

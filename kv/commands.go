@@ -24,15 +24,18 @@ var commands = request.NewTable(keyCommands...).With(slices.Concat(storeCommands
 var keyCommands = slices.Concat(generic.Commands, types.Commands(), search.Commands)
 
 // viewCommands has the commands and subcommands that need no more than a view of the keys.
-var viewCommands = func() map[*Spec]bool {
+var viewCommands = runningOnView(keyCommands)
+
+// runningOnView tells for some commands and their subcommands whether a view is enough.
+func runningOnView(containers []*Spec) map[*Spec]bool {
 	all := make(map[*Spec]bool)
-	for _, container := range keyCommands {
+	for _, container := range containers {
 		for _, s := range append([]*Spec{container}, container.Subcommands...) {
 			all[s] = !s.IsWrite() && s.Flags&(command.KeepsCursors|command.NoView) == 0
 		}
 	}
 	return all
-}()
+}
 
 // storeCommands are the commands that need the store, and not only its keys.
 var storeCommands = command.Group("server", []command.Entry{
@@ -42,7 +45,7 @@ var storeCommands = command.Group("server", []command.Entry{
 
 	// DISKV.EXEC key numwatched [token key ...] and for each command numargs name
 	// [arg ...]: see admitTransaction.
-	{Name: "diskv.exec", Arity: -3, Flags: Write | DenyOOM | NoMulti | MovableKeys, Keys: command.OneKey("RW access update"),
+	{Name: "diskv.exec", Arity: -3, Flags: Write | DenyOOM | NoMulti | command.MovableKeys, Keys: command.OneKey("RW access update"),
 		Syntax: "@key #numwatched [(token watched-key)...] [(#numargs command [arg...])...]",
 		Group:  "transactions", Since: "0.1.0", Complexity: "Depends on the commands.", Summary: "Execute commands atomically if watched keys have not changed"},
 

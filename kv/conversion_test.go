@@ -61,7 +61,7 @@ func TestConvertedGroupKeepsItsStateAndGivesShards(t *testing.T) {
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", m.do("GET foo"))
 	require.Equal(t, "$1\r\n1\r\n", second.do("GET foo"))
 
-	m.store.Relocate(shard.Relocation{Lineage: 7})
+	m.store.Shards().Relocate(shard.Relocation{Lineage: 7})
 	require.False(t, copyOf(t, m.store).Converted(), "a restored copy has other shardmasters")
 }
 

@@ -30,7 +30,7 @@
 //
 //	AppendTakeConfig   takes the next config: the group awaits the shards that it
 //	                   gains, and still serves those that it loses
-//	AppendFreeze       freezes a batch of lost shards, which [Store.Outgoing] keeps
+//	AppendFreeze       freezes a batch of lost shards, which an [Outgoing] keeps
 //	AppendInstall      installs the next [Outgoing.Chunk] of another group; the
 //	                   group serves a shard once its last key is there
 //	AppendRelease      drops shards that another group has installed

@@ -59,11 +59,11 @@ type signs struct {
 func (w *dryTwins) takeSigns(keys [][]byte) signs {
 	m, s := w.tried, w.tried.Store
 	all := signs{
-		expired: s.Expired(), expiredFields: s.ExpiredFields(), unsaved: s.Unsaved(), memory: s.Memory(), keys: s.Keys(), expires: s.Expires(),
+		expired: s.Counts().ExpiredKeys, expiredFields: s.Counts().ExpiredFields, unsaved: s.Counts().Unsaved, memory: s.Memory(), keys: s.Keys(), expires: s.Expires(),
 		effects: s.Effects(), fed: s.Feed().End(), misfits: len(s.Misfits()), deletions: len(s.Deletions()), overruns: len(s.TakeOverruns()),
-		messages: len(s.TakeMessages()), samples: len(s.TakeSamples(true)), reported: strings.Join(w.reported, ", "),
+		messages: len(s.Scripts().TakeMessages()), samples: len(s.TakeSamples(true)), reported: strings.Join(w.reported, ", "),
 	}
-	all.hits, all.misses = s.Lookups()
+	all.hits, all.misses = s.Counts().Hits, s.Counts().Misses
 	for _, key := range keys {
 		rank, _ := s.Query(nil, m.Now, m.encode("OBJECT", w.access, string(key)))
 		all.ranks += string(rank)
@@ -179,7 +179,7 @@ func (w *dryTwins) compare(words []string) (changed bool) {
 func writesOnKeys() (names []string) {
 	for _, named := range kv.Commands().All() {
 		for _, spec := range append([]*kv.Spec{named}, named.Subcommands...) {
-			takesKeys := spec.FirstKey != 0 || spec.Flags&kv.MovableKeys != 0
+			takesKeys := spec.FirstKey != 0 || spec.Flags&command.MovableKeys != 0
 			if spec.IsWrite() && takesKeys && !spec.MayPublish() && !strings.HasPrefix(named.Name, "diskv.") {
 				names = append(names, strings.Join(slices.Compact([]string{named.Name, spec.Name}), " "))
 			}

@@ -33,7 +33,7 @@ func (e *storeEnv) BeyondDrainReserve() bool { return e.store().memory().BeyondD
 func (e *storeEnv) Sharded() bool            { return e.store().Sharded() }
 func (e *storeEnv) Served() []byte           { return e.shards.ServedBitmap() }
 func (e *storeEnv) WallOffset() int64        { return e.wallOffset }
-func (e *storeEnv) ChangedAll()              { e.observers.changedAll(CacheObserver.Flushed) }
+func (e *storeEnv) ChangedAll()              { e.observers.changedAll(Observer.Flushed) }
 
 func (e *storeEnv) Chance(c *command.Call) *rand.Rand {
 	if c.InScript {
@@ -68,7 +68,7 @@ func (e *storeEnv) Use(c *command.Call, it keyspace.Item) (idle, counter int64) 
 	return e.caches.eviction.Use(c, &e.setup.Settings, it)
 }
 
-func (e *storeEnv) Notify(db uint8, class Events, event string, key []byte) {
+func (e *storeEnv) Notify(db uint8, class command.Events, event string, key []byte) {
 	e.exec.Publisher.Notify(e.setup.Settings.Events, db, class, event, key)
 }
 

@@ -15,6 +15,7 @@ import (
 	"diskv/internal/redis/script"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/kv/internal/scripting"
 	"diskv/shard"
 )
 
@@ -192,7 +193,7 @@ func TestAScriptInASessionRunsOnce(t *testing.T) {
 	m := newMachine(t)
 	line := fmt.Sprintf(`DISKV.ONCE n %s 1 EVAL "redis.log(2,'ran') error(redis.call('incr','n'))" 1 n`, kv.NewSessionID(m.now, 1))
 	m.expect(line, ": 1 script", line, ": 1 script", "GET n", "$1|1")
-	require.Equal(t, []kv.ScriptMessage{{Level: 2, Text: "ran"}}, m.store.TakeMessages())
+	require.Equal(t, []scripting.Message{{Level: 2, Text: "ran"}}, m.store.Scripts().TakeMessages())
 }
 
 func TestScriptsInAShardedGroup(t *testing.T) {

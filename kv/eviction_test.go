@@ -176,7 +176,7 @@ func TestKeysInUseStayWhereverTheyLie(t *testing.T) {
 			}
 		}
 		require.Equal(t, ":500\r\n", m.do("EXISTS"+sessions), c)
-		require.Greater(t, m.store.Evicted(), int64(6000))
+		require.Greater(t, m.store.Counts().Evicted, int64(6000))
 	}
 }
 
@@ -186,7 +186,7 @@ func TestCacheRefusesOnlyAtItsHardLimit(t *testing.T) {
 	used := m.store.Memory()
 	m.store.LimitMemory(8 << 20)
 	m.expect(fmt.Sprint("DISKV.SETTINGS maxmemory ", used/10), "+OK", "SETRANGE a 7000000 v", ":7000001", "SETRANGE b 3000000 v", ":3000001", "SETRANGE c 999999 v", ":1000000")
-	require.Zero(t, m.store.Evicted(), "the log names every victim")
+	require.Zero(t, m.store.Counts().Evicted, "the log names every victim")
 	require.Contains(t, m.do("SET d v"), "-OOM")
 	m.expect("DEL a b c", ":3", "SET d v", "+OK")
 	for m.store.CanEvict() {
@@ -205,6 +205,6 @@ func TestTheNewestKeyOutlastsOlderOnesThatWereRead(t *testing.T) {
 	}
 	m.do("SET new v")
 	m.evictDownTo(m.store.Memory())
-	require.Positive(t, m.store.Evicted())
+	require.Positive(t, m.store.Counts().Evicted)
 	require.Equal(t, ":1\r\n", m.do("EXISTS new"))
 }

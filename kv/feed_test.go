@@ -68,13 +68,13 @@ func (f *feedTrial) pass() bool {
 
 func (f *feedTrial) do(command kv.Command) (reply []byte) {
 	f.recent = append(f.recent, fmt.Sprintf("db %d: %.40q", command.DB, command.Args))
-	expired := f.live.store.Expired() + f.live.store.ExpiredFields()
+	expired := f.live.store.Counts().ExpiredKeys + f.live.store.Counts().ExpiredFields
 	lead := f.live.store.Work() - f.twin.store.Work()
 	reply = f.live.store.Apply(nil, command.Append(nil))
 	require.NotEmpty(f.t, reply)
 	f.twin.store.Apply(nil, command.Append(nil))
 	require.Equal(f.t, lead, f.live.store.Work()-f.twin.store.Work(), "the members pay different prices for %.40q", command.Args)
-	if spec, ok := kv.Find(command.Args); f.pass() && ok && expired == f.live.store.Expired()+f.live.store.ExpiredFields() {
+	if spec, ok := kv.Find(command.Args); f.pass() && ok && expired == f.live.store.Counts().ExpiredKeys+f.live.store.Counts().ExpiredFields {
 		f.fed[spec] = true
 	}
 	return reply

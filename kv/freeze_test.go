@@ -12,6 +12,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 )
 
@@ -48,18 +49,18 @@ func batchesMove(t *testing.T) (a, b *machine, tags []string, ids []shard.ID) {
 func (m *machine) states(ids []shard.ID) string {
 	var s []string
 	for _, id := range ids {
-		s = append(s, m.store.ShardState(id).String())
+		s = append(s, m.store.Shards().ShardState(id).String())
 	}
 	return strings.Join(s, " ")
 }
 
 func TestFreezeTakesItsBytesFromTheWaitingOnes(t *testing.T) {
 	a, _, _, _ := batchesMove(t)
-	total := a.store.WaitingBytes(a.store.Migration().Outgoing[0])
+	total := a.store.Shards().WaitingBytes(a.store.Migration().Outgoing[0])
 	a.apply(kv.AppendFreeze(nil, 2, 2, 0, total/2))
 	d := a.store.Migration().Outgoing[0]
 	require.Positive(t, d.Bytes)
-	require.Equal(t, total, d.Bytes+a.store.WaitingBytes(d))
+	require.Equal(t, total, d.Bytes+a.store.Shards().WaitingBytes(d))
 }
 
 func TestAScriptCannotFlushBesideTheLastFrozenBatch(t *testing.T) {
@@ -103,7 +104,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	leaves(0, 0, 5, 0)
 	require.Equal(t, "+OK\r\n", freeze(0, 400))
 	require.Equal(t, "elsewhere elsewhere leaving leaving elsewhere", a.states(ids))
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	require.NotNil(t, o)
 	size := a.store.Migration().Outgoing[0].Bytes
 	leaves(1, 3, 2, size)
@@ -115,7 +116,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 		require.Equal(t, fmt.Sprintf("-STALEFREEZE the next batch for group 2 is 1, not %d\r\n", batch), freeze(batch, 400))
 	}
 	for _, other := range [][]byte{kv.AppendFreeze(nil, 1, 2, 1, 0), kv.AppendFreeze(nil, 2, 3, 1, 0)} {
-		require.Contains(t, a.apply(other), "-"+kv.CodeStaleFreeze+" no shards are waiting to migrate")
+		require.Contains(t, a.apply(other), "-"+sharding.CodeStaleFreeze+" no shards are waiting to migrate")
 	}
 	leaves(1, 3, 2, size)
 
@@ -126,7 +127,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	require.Equal(t, "elsewhere elsewhere elsewhere elsewhere elsewhere", a.states(ids))
 	require.Equal(t, "served served served served served", b.states(ids))
 	require.Equal(t, ":301\r\n", b.do("STRLEN "+tags[2]))
-	require.Contains(t, freeze(3, 0), "-"+kv.CodeStaleFreeze+" ")
+	require.Contains(t, freeze(3, 0), "-"+sharding.CodeStaleFreeze+" ")
 	require.Equal(t, 3, a.store.Migration().Outgoing[0].Batches)
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
 	require.Empty(t, a.store.Migration().Outgoing)
@@ -210,17 +211,17 @@ func TestSessionsContinueBetweenBatches(t *testing.T) {
 	require.Equal(t, ":101\r\n", a.do(op(1, small)))
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 700)))
 	install := func(batch uint32) {
-		o, ok := a.store.Outgoing(2, 2, batch)
+		o, ok := a.store.Shards().Outgoing(2, 2, batch)
 		require.True(t, ok)
 		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 1<<20)
 		require.NoError(t, err)
 		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
-		require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, chunk)), "-"+kv.CodeStaleChunk+" ")
+		require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, chunk)), "-"+sharding.CodeStaleChunk+" ")
 	}
 	install(0)
 	require.Equal(t, "served served served awaited served", b.states(ids))
-	require.Equal(t, shard.GroupID(1), b.store.AwaitedFrom(ids[3]))
-	require.Zero(t, b.store.AwaitedFrom(ids[0]))
+	require.Equal(t, shard.GroupID(1), b.store.Shards().AwaitedFrom(ids[3]))
+	require.Zero(t, b.store.Shards().AwaitedFrom(ids[0]))
 	require.Equal(t, golden.Hex("04 01000000"), b.store.Migration().Incoming[0].Cursor, "at the start of batch 1")
 	require.Equal(t, ":101\r\n", b.do(op(1, small)), "a retry")
 

@@ -294,7 +294,7 @@ func TestDatesOfFieldsAreUndone(t *testing.T) {
 		` redis.call('HPERSIST','h','FIELDS',2,'f1','f7') redis.call('FLUSHALL') while true do end" 0`), "command-time-limit")
 	require.InDelta(t, memory, m.store.Memory(), 1000, "the script may be cached")
 	m.requireReplies([][2]string{{"HTTL h FIELDS 3 f0 f1 f7", "*3 :100 :101 :107"}})
-	require.Zero(t, m.store.ExpiredFields())
+	require.Zero(t, m.store.Counts().ExpiredFields)
 	require.NoError(t, m.store.CheckCollections())
 	kv.RequireInvariants(t, m.store)
 }

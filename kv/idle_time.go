@@ -1,10 +1,7 @@
 package kv
 
 import (
-	"slices"
-
 	"diskv/kv/internal/keyspace"
-	"diskv/kv/internal/request"
 	"diskv/shard"
 )
 
@@ -24,27 +21,18 @@ func specOf(words ...string) *Spec {
 
 // AsksIdleTime reports whether the command is OBJECT IDLETIME, or a transaction with it.
 func (p *Prepared) AsksIdleTime() bool {
-	if p.transaction == nil {
-		return p.spec == idleTimeSpec
-	}
-	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec == idleTimeSpec })
+	return p.hasPart(func(s *Spec, _ [][]byte) bool { return s == idleTimeSpec })
 }
 
 // IdleKeys calls visit for each key whose idle time the command asks for.
 func (p *Prepared) IdleKeys(visit func(db uint8, key []byte)) {
 	db := p.Command.DB
-	if p.transaction == nil {
-		if p.spec == idleTimeSpec {
-			visit(db, p.Command.Args[2])
-		}
-		return
-	}
-	for _, c := range p.transaction.Commands {
-		switch c.Spec {
+	for s, args := range p.parts {
+		switch s {
 		case idleTimeSpec:
-			visit(db, c.Args[2])
+			visit(db, args[2])
 		case selectSpec:
-			if next, refusal := ParseDatabase(c.Args[1], p.Command.DatabaseCount(), false); refusal == "" {
+			if next, refusal := ParseDatabase(args[1], p.Command.DatabaseCount(), false); refusal == "" {
 				db = next
 			}
 		}

@@ -28,7 +28,7 @@ type Image struct {
 	tombstones        keyspace.Tombstones
 	sessions          session.Snapshot
 	shards            sharding.Snapshot
-	replicaOf         replication.LinkImage
+	replicaOf         replication.Link
 	staged            *Image // the full copy of the link; nil: none
 	feed              replication.FeedImage
 	indexes           search.Image
@@ -59,7 +59,7 @@ func (s *Store) Image() *Image {
 	}
 	return &Image{
 		state: copied, view: s.space.View(), loan: s.space.Lend(), slot: s.space.Slot, keys: s.space.Keys, tombstones: s.space.Tombstones,
-		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.Image(), staged: staged, feed: s.feed.Image(),
+		sessions: s.sessions.Snapshot(), shards: s.shards.Snapshot(), replicaOf: s.replicaOf.WithoutCopy(), staged: staged, feed: s.feed.Image(),
 		indexes: s.indexes.Image(), bytes: s.Bytes(), inFiles: s.space.Spillable.InFiles(keyspace.StubBytes), failure: s.values.Failure(),
 	}
 }

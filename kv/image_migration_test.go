@@ -41,7 +41,7 @@ func TestImagesOfACallOffHaveGoldenBytes(t *testing.T) {
 	a.store.RaiseLevel(release.CallOff)
 	b.store.RaiseLevel(release.CallOff)
 	require.Equal(t, "+OK\r\n", b.apply(kv.AppendCallOff(nil, 2, 1, 1)))
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendThaw(nil, 2, 2, b.store.Arrival(b.store.Migration().Incoming[0]))))
+	require.Equal(t, "+OK\r\n", a.apply(kv.AppendThaw(nil, 2, 2, b.store.Shards().Arrival(b.store.Migration().Incoming[0]))))
 	require.Equal(t, "+OK\r\n", a.apply(kv.AppendSeal(nil, 2, 2)))
 	for m, want := range map[*machine]string{
 		a: "08000000 00000000 0200000000000000 00002a36fe9c9717 0000000000000000 00000000 0200000000000000 01000000 07000000 686f7374323a31 01",

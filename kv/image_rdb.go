@@ -12,13 +12,13 @@ import (
 // RDB is an image as a file in the format of Redis. It has the keys of the served shards, the
 // libraries and the definitions of indexes. Expired keys that are still in memory are part of it, because the feed may name them.
 type RDB struct {
+	*export.File
 	// Position is the end of the feed in the image, or zero if the feed is off.
 	Position backlog.Position
 	// AwaitsIndexes means that the feed must repeat the definitions of indexes for a replica that loads the file.
 	AwaitsIndexes bool
 
 	image *Image
-	file  *export.File
 }
 
 // RDBOptions select the form and the content of an [RDB].
@@ -42,21 +42,15 @@ func (m *Image) RDB(o RDBOptions) (*RDB, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &RDB{Position: m.feed.End, AwaitsIndexes: awaits, image: m, file: file}, nil
+	return &RDB{Position: m.feed.End, AwaitsIndexes: awaits, image: m, File: file}, nil
 }
 
 // Dialect returns the setting rdb-dialect.
 func (s *Store) Dialect() rdb.Dialect { return rdb.Dialect(s.setup.Settings.Dialect) }
 
-// Dialect returns the dialect of the file.
-func (f *RDB) Dialect() rdb.Dialect { return f.file.Dialect() }
-
-// Size returns the length of the file. It reads all keys, and often calls progress. It stops at the first error of that.
-func (f *RDB) Size(progress func() error) (int64, error) { return f.file.Size(progress) }
-
 // WriteTo writes the file in pieces of about 64 KiB. It must be the last reader of the image, whose
 // keys it drops like [Image.Drain].
 func (f *RDB) WriteTo(out io.Writer) (int64, error) {
 	defer f.image.Close()
-	return f.file.WriteTo(out)
+	return f.File.WriteTo(out)
 }

@@ -13,8 +13,6 @@ type (
 	Collection = inspect.Collection
 	// ImageReader decodes the records of an [Image] in their order. The zero value is ready.
 	ImageReader = inspect.ImageReader
-	// ImageRecord is a decoded record of an image.
-	ImageRecord = inspect.ImageRecord
 	// ImageItem is a key with its value.
 	ImageItem = inspect.Item
 	// ImageSession is the remembered state of a session.

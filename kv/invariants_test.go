@@ -122,7 +122,7 @@ func requireDatabase(t *testing.T, s *Store, db *keyspace.Database) (bytes, due 
 			continue
 		}
 		bytes += keyspace.RemovalBytes
-		if slot > s.space.Slot || s.ShardState(shard.ID(id)) < Held {
+		if slot > s.space.Slot || s.Shards().ShardState(shard.ID(id)) < Held {
 			require.Fail(t, "removed", "shard %d at slot %d", id, slot)
 		}
 	}
@@ -218,17 +218,17 @@ func TestSessionEviction(t *testing.T) {
 	require.Equal(t, ":2\r\n", incr(busy, 1))
 
 	reply := []byte("+OK\r\n")
-	for i := range uint64(MaxSessions - 2) {
+	for i := range uint64(session.MaxSessions - 2) {
 		id := NewSessionID(now+second, i)
 		s.space.Account(s.sessions.Restore(session.Session{ID: id, Seq: 1, Reply: reply, Used: id.Birth() / nanosPerMilli}))
 	}
 	now += 2 * second
 	require.Equal(t, ":3\r\n", incr(busy, 2))
-	require.Contains(t, incr(NewSessionID(now+second, 1), 1), "-"+CodeSessionLimit+" ", "births from the future keep nobody out")
+	require.Contains(t, incr(NewSessionID(now+second, 1), 1), "-"+session.CodeLimit+" ", "births from the future keep nobody out")
 	require.Equal(t, ":3\r\n", incr(busy, 2))
 
 	require.Equal(t, ":4\r\n", incr(NewSessionID(now, 1), 1), "another one has made room")
-	require.Equal(t, MaxSessions, s.Sessions())
+	require.Equal(t, session.MaxSessions, s.Sessions())
 	for _, id := range []SessionID{idle, unused} {
 		for _, seq := range []uint64{1, 7, 8} {
 			require.Contains(t, incr(id, seq), "-"+CodeSessionExpired+" ", "it may have been executed")
@@ -240,7 +240,7 @@ func TestSessionEviction(t *testing.T) {
 
 	migrated := NewSessionID(now, 2)
 	s.space.Account(s.sessions.Merge(session.Session{ID: migrated, Seq: 1, Reply: reply}, s.now()))
-	require.Equal(t, MaxSessions, s.Sessions(), "a session from another group needs room too")
+	require.Equal(t, session.MaxSessions, s.Sessions(), "a session from another group needs room too")
 	require.Equal(t, string(reply), incr(migrated, 1))
 	require.Contains(t, incr(NewSessionID(now-second, 0), 1), "-"+CodeSessionExpired+" ")
 }

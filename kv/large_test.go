@@ -67,7 +67,7 @@ func TestALongStringMovesInSeveralChunks(t *testing.T) {
 	a.take(c[2], nil)
 	b.take(c[2], c[1])
 	a.freeze(2, 2, 0)
-	frozen, _ := a.store.Outgoing(2, 2, 0)
+	frozen, _ := a.store.Shards().Outgoing(2, 2, 0)
 	for len(b.store.Migration().Incoming) > 0 {
 		chunk, err := frozen.ChunkAt(release.Second, b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
 		require.NoError(t, err)

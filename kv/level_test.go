@@ -15,12 +15,12 @@ func TestSettingsNeedTheirLevel(t *testing.T) {
 		require.Equal(t, "-ERR unknown setting of a group\r\n", m.do(line))
 	}
 	m.raised()
-	require.False(t, m.store.StandaloneReplies(), "the group has had commands")
+	require.Zero(t, m.store.Settings().StandaloneReplies, "the group has had commands")
 	require.Equal(t, "+OK\r\n", m.do("DISKV.SETTINGS maxmemory 1mb standalone-replies yes"))
 	s := copyOf(t, m.store)
 	require.Equal(t, release.Second, s.Level())
 	require.EqualValues(t, 1<<20, s.MemoryCap())
-	require.True(t, s.StandaloneReplies())
+	require.NotZero(t, s.Settings().StandaloneReplies)
 }
 
 func TestImageOfLevelTwoHasGoldenBytes(t *testing.T) {

@@ -23,12 +23,7 @@ func (s *Store) Footprint(encoded []byte, visit func(key []byte)) (named bool) {
 	if headed && h.Kind != origin.Command && h.Kind != origin.Attempt {
 		return h.Kind != origin.Whole
 	}
-	return s.leased.footprint(body, visit)
-}
-
-// leasedReads is the state of this process for reads under a lease.
-type leasedReads struct {
-	decoded Command
+	return footprint(&s.footprinted, body, visit)
 }
 
 // maxFootprint is the number of arguments from which a question to the leader costs less than a look at the keys.
@@ -36,8 +31,8 @@ const maxFootprint = 4096
 
 var evictSpec, _ = commands.Lookup([]byte(eviction.CommandName))
 
-func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named bool) {
-	cmd := &l.decoded
+// footprint is [Store.Footprint] for a command without a head. cmd is scratch memory.
+func footprint(cmd *Command, encoded []byte, visit func(key []byte)) (named bool) {
 	defer cmd.Release()
 	if cmd.Decode(encoded, release.Current) != nil {
 		return false // such as a step of a migration
@@ -65,12 +60,7 @@ func (l *leasedReads) footprint(encoded []byte, visit func(key []byte)) (named b
 	for _, w := range a.Transaction.Watched {
 		visit(w.Key)
 	}
-	for _, c := range a.Transaction.Commands {
-		if !visitKeys(c.Spec, c.Args, visit) {
-			return false
-		}
-	}
-	return true
+	return visitRead(r.Spec, a.Transaction, cmd.Args, visit)
 }
 
 // visitKeys is footprint for a command that is no transaction.

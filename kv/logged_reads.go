@@ -1,15 +1,12 @@
 package kv
 
 import (
-	"slices"
-
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/exec"
-	"diskv/kv/internal/request"
 )
 
 // A rider can fail after the write behind it is in the log. If that write deletes its key, the value is gone. So a member logs
@@ -59,10 +56,7 @@ func (p *Prepared) MayBeLogged() bool {
 // readsUnnamed reports whether a read may need values that it does not name. No leader can refuse it for a lost one, which would
 // stop every member.
 func (p *Prepared) readsUnnamed() bool {
-	if p.transaction == nil {
-		return command.ReadsUnnamed(p.spec)
-	}
-	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return command.ReadsUnnamed(c.Spec) })
+	return p.hasPart(func(s *Spec, _ [][]byte) bool { return command.ReadsUnnamed(s) })
 }
 
 // OnlyReads reports whether the command changes nothing, even if it goes through the log as an operation of a session. It is not

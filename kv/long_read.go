@@ -128,7 +128,8 @@ func (r *LongRead) Parts(yield func(part []byte) bool) {
 		c.Shard = inner.Shard
 		c.Crossed = inner.Crossed
 		if r.run(inner.Spec, acl.Denial.InTransaction) {
-			r.env.notes().counted.Executed(inner.Spec, r.failed)
+			n := r.env.notes()
+			n.counted = append(n.counted, countedCommand{inner.Spec, r.failed})
 		}
 	}
 }
@@ -257,7 +258,7 @@ func (e *viewEnv) Access(c *command.Call, it, _ keyspace.Item) {
 	n.now, n.accessed = c.Now, append(n.accessed, deferredAccess{c.DB.Number, it})
 }
 
-func (e *viewEnv) Notify(db uint8, class Events, event string, key []byte) {
+func (e *viewEnv) Notify(db uint8, class command.Events, event string, key []byte) {
 	n := e.notes()
 	n.events = append(n.events, deferredEvent{db, class, event, key})
 }
@@ -276,7 +277,7 @@ type ReadNotes struct {
 	now      int64 // ms
 	accessed []deferredAccess
 	events   []deferredEvent
-	counted  countedCommands
+	counted  []countedCommand
 	lookups  command.Lookups
 }
 
@@ -287,7 +288,7 @@ type deferredAccess struct {
 
 type deferredEvent struct {
 	db    uint8
-	class Events
+	class command.Events
 	name  string
 	key   []byte
 }
@@ -316,24 +317,16 @@ func (s *Store) Settle(notes *ReadNotes) {
 		own.Notify(s.setup.Settings.Events, e.db, e.class, e.name, e.key)
 	}
 	own.Deliver(c.Budget)
-	notes.counted.passTo(s.exec.Counting.Tally())
+	if tally := s.exec.Counting.Tally(); tally != nil {
+		for _, each := range notes.counted {
+			tally.Executed(each.spec, each.failed)
+		}
+	}
 	s.stats.lookups.Add(notes.lookups)
 }
 
-// countedCommands keeps the commands of a long transaction for a [Tally].
-type countedCommands []countedCommand
-
+// countedCommand is a command of a long transaction, for the tally.
 type countedCommand struct {
 	spec   *Spec
 	failed bool
-}
-
-func (l *countedCommands) Executed(spec *Spec, failed bool) {
-	*l = append(*l, countedCommand{spec, failed})
-}
-
-func (l *countedCommands) passTo(t Tally) {
-	for i := 0; i < len(*l) && t != nil; i++ {
-		t.Executed((*l)[i].spec, (*l)[i].failed)
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/kv/internal/exec"
 )
 
 // tryRead gives a read no allowance. long is nil if the read stays on the store.
@@ -224,7 +225,7 @@ func TestLongReadWaitsForTheExpiryOfItsKeys(t *testing.T) {
 
 // innerCommands is a tally that lists the commands.
 type innerCommands struct {
-	kv.Tally
+	exec.Tally
 	list []string
 }
 

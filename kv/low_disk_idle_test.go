@@ -13,6 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/cold"
 	"diskv/kv"
+	"diskv/kv/internal/command"
 	"diskv/tests/support/kvtest"
 	"diskv/tests/support/mix"
 	"diskv/tests/support/size"
@@ -114,7 +115,7 @@ func TestNoWriteThatChangesNothingNeedsALowDisk(t *testing.T) {
 	var unanswered, rewriting []string
 	for _, named := range kv.Commands().All() {
 		for _, spec := range append([]*kv.Spec{named}, named.Subcommands...) {
-			takesKeys := spec.FirstKey != 0 || spec.Flags&kv.MovableKeys != 0
+			takesKeys := spec.FirstKey != 0 || spec.Flags&command.MovableKeys != 0
 			if !spec.IsWrite() || spec.Flags&kv.DenyOOM != 0 || !takesKeys || spec.MayPublish() || strings.HasPrefix(named.Name, "diskv.") {
 				continue
 			}

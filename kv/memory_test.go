@@ -64,7 +64,7 @@ func TestArrivingShardsWaitForRoom(t *testing.T) {
 	a.take(c[2], nil)
 	a.freeze(2, 2, 0)
 	b.take(c[2], c[1])
-	o, ok := a.store.Outgoing(2, 2, 0)
+	o, ok := a.store.Shards().Outgoing(2, 2, 0)
 	require.True(t, ok)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)

@@ -81,7 +81,7 @@ func BenchmarkMigration(b *testing.B) {
 	s, c := filledGroup(b, 1_000_000)
 	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendTakeConfig(nil, c[2], nil))))
 	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendFreeze(nil, 2, 2, 0, everything))))
-	o, _ := s.Outgoing(2, 2, 0)
+	o, _ := s.Shards().Outgoing(2, 2, 0)
 	const limit = 256 << 10
 	chunks := func() (all [][]byte) {
 		var cursor []byte

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 )
 
@@ -50,7 +51,7 @@ func (m *machine) pull(from *machine, limit int) {
 		}
 		batch, err := kv.CursorBatch(in.Cursor)
 		require.NoError(m.t, err)
-		o, ok := from.store.Outgoing(in.Config, in.To, batch)
+		o, ok := from.store.Shards().Outgoing(in.Config, in.To, batch)
 		if !ok {
 			require.Equal(m.t, "+OK\r\n", from.freeze(in.Config, in.To, int(batch)))
 			continue
@@ -72,7 +73,7 @@ func TestShardsMove(t *testing.T) {
 	require.Equal(t, ":2\r\n", a.do(once(id, 1, "foo", "INCR foo")))
 
 	require.Equal(t, "+OK\r\n", a.take(c[2], nil))
-	require.Equal(t, kv.Leaving, a.store.ShardState(12182))
+	require.Equal(t, kv.Leaving, a.store.Shards().ShardState(12182))
 	require.Equal(t, ":2\r\n", a.do(once(id, 1, "foo", "INCR foo")), "nothing stands still yet")
 	require.Equal(t, ":2\r\n", a.do("DBSIZE"))
 	require.Equal(t, "-TOOEARLY shards are still waiting to migrate to group 2 in config 2\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
@@ -83,12 +84,12 @@ func TestShardsMove(t *testing.T) {
 	require.Equal(t, ":1\r\n", a.do("DBSIZE"))
 
 	require.Equal(t, "+OK\r\n", b.take(c[2], c[1]))
-	require.Equal(t, kv.Awaited, b.store.ShardState(12182))
+	require.Equal(t, kv.Awaited, b.store.Shards().ShardState(12182))
 	require.Equal(t, uint64(1), b.store.Migration().Settled)
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", b.do("GET foo"))
 	b.pull(a, 1<<20)
 	require.Equal(t, uint64(2), b.store.Migration().Settled)
-	require.Equal(t, kv.Served, b.store.ShardState(12182))
+	require.Equal(t, kv.Served, b.store.Shards().ShardState(12182))
 	require.Equal(t, ":2\r\n", b.do(once(id, 1, "foo", "INCR foo")), "the reply has come along")
 	require.Equal(t, ":3\r\n", b.do(once(id, 2, "foo", "INCR foo")))
 
@@ -109,7 +110,7 @@ func TestOutgoingBatchIsReadDuringWrites(t *testing.T) {
 	a.store.Image()
 	a.take(c[2], nil)
 	a.freeze(2, 2, 0)
-	o, ok := a.store.Outgoing(2, 2, 0)
+	o, ok := a.store.Shards().Outgoing(2, 2, 0)
 	require.True(t, ok)
 	want := entriesOf(t, o, 1<<20)
 	done := make(chan []byte)
@@ -153,7 +154,7 @@ func TestPlainGroupsTakeNoConfigs(t *testing.T) {
 		require.Equal(t, "-ERR this group has no configs: it serves every shard\r\n", m.apply(command))
 	}
 	require.Equal(t, kv.Migration{}, m.store.Migration())
-	require.Equal(t, kv.Served, m.store.ShardState(0))
+	require.Equal(t, kv.Served, m.store.Shards().ShardState(0))
 	require.PanicsWithValue(t, "kv: group 0 is reserved", func() { kv.NewSharded(0) })
 }
 
@@ -193,9 +194,9 @@ func TestConfigsThatAreRefused(t *testing.T) {
 	} {
 		m := newGroup(t, tc.group)
 		tc.before(m)
-		before, version := m.store.Migration(), m.store.MigrationVersion()
+		before, version := m.store.Migration(), m.store.Shards().Version()
 		require.Equal(t, tc.want+"\r\n", m.take(tc.config, tc.previous), name)
-		require.Equal(t, tc.want == "+OK", m.store.MigrationVersion() > version, name)
+		require.Equal(t, tc.want == "+OK", m.store.Shards().Version() > version, name)
 		if tc.want != "+OK" {
 			require.Equal(t, before, m.store.Migration(), name)
 		}
@@ -256,7 +257,7 @@ func TestAChunkOfAnOlderConfigIsStale(t *testing.T) {
 	a.take(c[2], nil)
 	b.take(c[2], c[1])
 	a.freeze(2, 2, 0)
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	first, err := o.Chunk(nil, 0)
 	require.NoError(t, err)
 	b.pull(a, 1<<20)
@@ -266,7 +267,7 @@ func TestAChunkOfAnOlderConfigIsStale(t *testing.T) {
 	a.take(c[4], nil)
 	b.take(c[4], nil)
 	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
-	require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, first)), "-"+kv.CodeStaleChunk+" ")
+	require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, first)), "-"+sharding.CodeStaleChunk+" ")
 	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
 	b.pull(a, 1<<20)
 	require.Equal(t, uint64(4), b.store.Migration().Settled)

@@ -71,7 +71,7 @@ func (w *world) prepare(line string) (kv.Command, shard.ID) {
 // the shard.
 func (w *world) serving(id shard.ID) *worldGroup {
 	for _, g := range w.groups {
-		if g.store().ShardState(id).Serves() && w.IntN(10) > 0 {
+		if g.store().Shards().ShardState(id).Serves() && w.IntN(10) > 0 {
 			return g
 		}
 	}
@@ -86,7 +86,7 @@ func (w *world) refused(g *worldGroup, id shard.ID, reply string) bool {
 	if h.Config != nil {
 		num = h.Config.Num
 	}
-	want := !g.store().ShardState(id).Serves()
+	want := !g.store().Shards().ShardState(id).Serves()
 	require.Equal(w.t, want, reply == fmt.Sprintf("-%s %d %d\r\n", kv.CodeWrongShard, id, num))
 	return want
 }
@@ -210,7 +210,7 @@ func (w *world) flush(g *worldGroup) {
 	require.Equal(w.t, "+OK\r\n", w.apply(g, p.Command.Append(nil)))
 	require.Zero(w.t, g.store().Keys())
 	for i := 0; i < len(w.keys); i += 2 {
-		if id := shard.Of([]byte(w.keys[i])); g.store().ShardState(id).Serves() {
+		if id := shard.Of([]byte(w.keys[i])); g.store().Shards().ShardState(id).Serves() {
 			w.execute(g, id, p.Command)
 		}
 	}

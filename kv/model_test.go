@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 	"diskv/tests/support/seed"
 	"diskv/tests/support/size"
@@ -107,7 +108,7 @@ func (w *world) group() *worldGroup { return w.groups[w.IntN(len(w.groups))] }
 // apply makes both replicas of a group apply a command.
 func (w *world) apply(g *worldGroup, encoded []byte) string {
 	for id, tr := range w.truth {
-		if tr.by != g && g.store().ShardState(id).Serves() {
+		if tr.by != g && g.store().Shards().ShardState(id).Serves() {
 			w.arrived(tr, g, id)
 		}
 	}
@@ -212,7 +213,7 @@ func (w *world) takeConfig(g *worldGroup) {
 	if possible {
 		require.Equal(w.t, "+OK\r\n", reply)
 	} else {
-		require.Contains(w.t, reply, "-"+kv.CodeStaleConfig+" ")
+		require.Contains(w.t, reply, "-"+sharding.CodeStaleConfig+" ")
 	}
 }
 
@@ -223,7 +224,7 @@ func (w *world) pull(g *worldGroup) {
 		limit := []int{1, 100, 1000, 10_000}[w.IntN(4)]
 		batch, err := kv.CursorBatch(in.Cursor)
 		require.NoError(w.t, err)
-		o, ok := source.replicas[w.IntN(2)].Outgoing(in.Config, g.id, batch)
+		o, ok := source.replicas[w.IntN(2)].Shards().Outgoing(in.Config, g.id, batch)
 		if !ok {
 			h := source.store().Migration()
 			i := slices.IndexFunc(h.Outgoing, func(d kv.Departure) bool { return d.Config == in.Config && d.To.ID == g.id })
@@ -239,7 +240,7 @@ func (w *world) pull(g *worldGroup) {
 		}
 		chunk, err := o.Chunk(in.Cursor, limit)
 		require.NoError(w.t, err)
-		same, _ := source.store().Outgoing(in.Config, g.id, batch)
+		same, _ := source.store().Shards().Outgoing(in.Config, g.id, batch)
 		again, err := same.Chunk(in.Cursor, limit)
 		require.NoError(w.t, err)
 		require.Equal(w.t, chunk, again, "every replica sends the same")
@@ -268,16 +269,16 @@ func (w *world) deliver() {
 	if w.IntN(10) == 0 {
 		return
 	}
-	version, digest := c.to.store().MigrationVersion(), c.to.store().Migration()
+	version, digest := c.to.store().Shards().Version(), c.to.store().Migration()
 	switch reply := w.apply(c.to, c.encoded); {
 	case reply == "+OK\r\n":
 		w.moved++
 		for _, out := range c.to.store().Migration().Outgoing {
 			w.batches = max(w.batches, out.Batches)
 		}
-	case strings.HasPrefix(reply, "-"+kv.CodeStaleChunk+" "), strings.HasPrefix(reply, "-"+kv.CodeStaleFreeze+" "):
+	case strings.HasPrefix(reply, "-"+sharding.CodeStaleChunk+" "), strings.HasPrefix(reply, "-"+sharding.CodeStaleFreeze+" "):
 		w.stale++
-		require.Equal(w.t, version, c.to.store().MigrationVersion())
+		require.Equal(w.t, version, c.to.store().Shards().Version())
 		require.Equal(w.t, digest, c.to.store().Migration())
 	default:
 		require.Fail(w.t, "a reply that cannot be", "%q", reply)
@@ -296,7 +297,7 @@ func (w *world) release(g *worldGroup) {
 // restore replaces a replica by one from an image, as after a restart.
 func (w *world) restore(g *worldGroup) {
 	from, to := w.IntN(2), w.IntN(2)
-	version := g.replicas[to].MigrationVersion()
+	version := g.replicas[to].Shards().Version()
 	image := g.replicas[from].Image()
 	all := records(w.t, image)
 	store, err := restore(all)
@@ -306,7 +307,7 @@ func (w *world) restore(g *worldGroup) {
 		require.Equal(w.t, w.records, records(w.t, w.image), "an image stays as it was")
 	}
 	w.image, w.records = image, all
-	require.GreaterOrEqual(w.t, g.replicas[to].MigrationVersion(), version)
+	require.GreaterOrEqual(w.t, g.replicas[to].Shards().Version(), version)
 	kv.RequireInvariants(w.t, g.replicas[to])
 	w.requireSame(g)
 	w.restored++
@@ -322,7 +323,7 @@ func (w *world) requireOneServes() {
 	for _, key := range w.keys {
 		served := 0
 		for _, g := range w.groups {
-			switch g.store().ShardState(shard.Of([]byte(key))) {
+			switch g.store().Shards().ShardState(shard.Of([]byte(key))) {
 			case kv.Leaving:
 				w.leaving++
 				served++
@@ -367,7 +368,7 @@ func (w *world) settle() {
 			if owner[id] == g.id {
 				want = kv.Served
 			}
-			if got := g.store().ShardState(shard.ID(id)); got != want {
+			if got := g.store().Shards().ShardState(shard.ID(id)); got != want {
 				require.Equal(w.t, want, got, "shard %d", id)
 			}
 		}

@@ -53,7 +53,7 @@ func (w *twins) do(command [][]byte) string {
 	for _, s := range []*kv.Store{w.live, w.restored} {
 		s.Begin(s.Slot()+1, epoch+int64(s.Slot())*1e6)
 	}
-	memory, unsaved := w.live.Memory(), w.live.Unsaved()
+	memory, unsaved := w.live.Memory(), w.live.Counts().Unsaved
 	_, work := both(ample, true)
 	if both(w.IntN(work+1), true); work > 0 {
 		require.Equal(w.t, memory, w.live.Memory())
@@ -61,7 +61,7 @@ func (w *twins) do(command [][]byte) string {
 	reply, _ := both(ample, false)
 	requireReply(w.t, []byte(reply))
 	p.Reshape([]byte(reply))
-	if w.live.Unsaved() != unsaved {
+	if w.live.Counts().Unsaved != unsaved {
 		for _, key := range command[1:min(len(command), 12)] {
 			kv.RequireValue(w.t, w.live, key)
 		}

@@ -19,24 +19,20 @@ type Observer interface {
 	// is valid only during the call. expired means that the key was removed
 	// because it had expired, whatever the present command.
 	Changed(key []byte, expired bool)
-	// ChangedAll replaces Changed when any keys may have changed, because a
-	// shard was emptied, or has left or arrived.
+	// ChangedAll replaces Changed when any keys may have changed, and none of the following tells why. A shard that
+	// arrives causes no call.
 	ChangedAll()
-	// Read reports a key on which the reply of a script or a transaction may depend. It precedes the changes of the command
-	// if one of them has outdated the read, and otherwise follows them. So do the reads behind the last write of a transaction.
-	Read(key []byte)
-}
-
-// CacheObserver is an [Observer] that tells the usual causes of ChangedAll apart. It hears nothing of a shard
-// that arrives.
-type CacheObserver interface {
-	Observer
 	// Flushed reports FLUSHDB or FLUSHALL.
 	Flushed()
 	// Swapped reports that a database has got other keys, from SWAPDB or a source.
 	Swapped()
 	// ShardLeft reports that the group no longer serves a shard, which had these keys.
 	ShardLeft(id shard.ID, keys iter.Seq[[]byte])
+	// WantsReads reports whether the observer needs the reads of the present command.
+	WantsReads() bool
+	// Read reports a key on which the reply of a script or a transaction may depend. It precedes the changes of the command
+	// if one of them has outdated the read, and otherwise follows them. So do the reads behind the last write of a transaction.
+	Read(key []byte)
 }
 
 // Observe sets the observer of all further changes; nil removes it. A restored
@@ -59,46 +55,20 @@ type observers struct {
 	reads   scriptReads // for cache
 }
 
-// selective is an [Observer] that needs the reads of only some commands.
-type selective interface {
-	// WantsReads reports whether the present command is among them.
-	WantsReads() bool
-}
-
 // wantsReads reports whether the reads of the present command must be reported.
-func (o *observers) wantsReads() bool {
-	if s, ok := o.cache.(selective); ok {
-		return s.WantsReads()
-	}
-	return o.cache != nil
-}
+func (o *observers) wantsReads() bool { return o.cache != nil && o.cache.WantsReads() }
 
-// changedAll reports that any keys may have changed. A [CacheObserver] gets a call of cause instead, unless that is nil.
-func (o *observers) changedAll(cause func(CacheObserver)) {
+// changedAll reports that any keys may have changed. The observer gets a call of cause.
+func (o *observers) changedAll(cause func(Observer)) {
 	o.waiters.reviewAll()
-	o.reportAll(cause)
-}
-
-func (o *observers) reportAll(cause func(CacheObserver)) {
-	if c, ok := o.cache.(CacheObserver); ok && cause != nil {
-		cause(c)
-	} else if o.cache != nil {
-		o.cache.ChangedAll()
-	}
-}
-
-// vacated reports that a database has lost all keys together.
-func (o *observers) vacated(db *keyspace.Database, slot uint64) {
-	if db.Swapped == slot {
-		o.reportAll(CacheObserver.Swapped)
-	} else {
-		o.reportAll(CacheObserver.Flushed)
+	if o.cache != nil {
+		cause(o.cache)
 	}
 }
 
 // shardLeft reports that a shard has left with its data, which may be nil.
 func (o *observers) shardLeft(id shard.ID, d *keyspace.ShardData) {
-	o.changedAll(func(c CacheObserver) {
+	o.changedAll(func(c Observer) {
 		c.ShardLeft(id, func(yield func([]byte) bool) {
 			if d != nil {
 				d.Items.Ascend(func(it keyspace.Item) bool { return yield(it.Key()) })
@@ -135,9 +105,12 @@ func (s *Store) invalidateCaches(a *exec.Request) {
 	o.reads.reportOutdated(o.cache, journal)
 	for i := 0; i < journal.Len() && o.cache != nil; i++ { // the observer may leave during a pause
 		c := journal.At(i)
-		if c.Vacated != nil {
-			o.vacated(c.DB, s.space.Slot)
-		} else if c.Undo == nil {
+		switch {
+		case c.Vacated != nil && c.DB.Swapped == s.space.Slot:
+			o.cache.Swapped()
+		case c.Vacated != nil:
+			o.cache.Flushed()
+		case c.Undo == nil:
 			o.cache.Changed(c.Before.Key(), s.reaping)
 		}
 		s.exec.Budget.Pass(work.Key + len(c.Before.Key()))

@@ -72,24 +72,43 @@ func (p *Prepared) WordsWithDatabase() [][]byte {
 	return append([][]byte{[]byte("DISKV.DB"), strconv.AppendUint(nil, uint64(p.Command.DB), 10)}, p.Words()...)
 }
 
+// parts yields the commands of a transaction, or else the command itself if it is one of the store.
+func (p *Prepared) parts(yield func(*Spec, [][]byte) bool) {
+	if p.transaction == nil {
+		if p.spec != nil {
+			yield(p.spec, p.Command.Args)
+		}
+		return
+	}
+	for i := range p.transaction.Commands {
+		if c := &p.transaction.Commands[i]; !yield(c.Spec, c.Args) {
+			return
+		}
+	}
+}
+
+// hasPart reports whether one of [Prepared.parts] matches.
+func (p *Prepared) hasPart(match func(s *Spec, args [][]byte) bool) bool {
+	if p.transaction == nil {
+		return p.spec != nil && match(p.spec, p.Command.Args)
+	}
+	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return match(c.Spec, c.Args) })
+}
+
 // Reads returns the keys that the command only reads. A client may cache the reply until
 // one of them changes, unless loose is set. A loose reply also depends on other keys, or
 // may be an old one of a session.
 func (p *Prepared) Reads() (keys [][]byte, loose bool) {
 	loose = p.Command.Session.IsValid()
-	add := func(s *Spec, args [][]byte) {
+	if p.transaction == nil && !p.Keyed {
+		return nil, loose
+	}
+	for s, args := range p.parts {
 		if command.Cacheable(s) {
 			keys = append(keys, s.Keys(args)...)
 			_, patterns := command.OptionKeys(s, args)
 			loose = loose || s.Flags&command.Ranges != 0 || patterns
 		}
-	}
-	if p.transaction != nil {
-		for _, c := range p.transaction.Commands {
-			add(c.Spec, c.Args)
-		}
-	} else if p.Keyed {
-		add(p.spec, p.Command.Args)
 	}
 	return keys, loose
 }
@@ -115,16 +134,9 @@ func onlyDeletes(s *Spec, args [][]byte) bool {
 // Programs reports whether the command, or a part of the transaction, depends on stored
 // scripts or libraries, and whether it changes them. EVAL does neither.
 func (p *Prepared) Programs() (uses, changes bool) {
-	add := func(s *Spec) {
+	for s := range p.parts {
 		uses = uses || s.Flags&command.StoredPrograms != 0
 		changes = changes || s.Flags&command.StoredPrograms != 0 && s.IsWrite() && !s.RunsScript()
-	}
-	if p.transaction != nil {
-		for _, c := range p.transaction.Commands {
-			add(c.Spec)
-		}
-	} else if p.spec != nil {
-		add(p.spec)
 	}
 	return uses, changes
 }

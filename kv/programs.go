@@ -1,10 +1,7 @@
 package kv
 
 import (
-	"slices"
-
 	"diskv/kv/internal/program"
-	"diskv/kv/internal/request"
 	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/sharding"
 )
@@ -14,19 +11,17 @@ import (
 
 // ProgramCounts describes the scripts and functions of a store.
 type ProgramCounts struct {
-	Scripts, Libraries, Functions int
-	Memory                        int64 // their part of [Store.Memory]
-	LibraryMemory                 int64 // the part of that which is no script
-	Evicted                       int64 // scripts, since the state was loaded
-	Flushed                       int64 // Unix time in ms of the last SCRIPT FLUSH in a cluster that this group knows of; 0: none
+	program.Counts
+	Memory        int64 // their part of [Store.Memory]
+	LibraryMemory int64 // the part of that which is no script
+	Flushed       int64 // Unix time in ms of the last SCRIPT FLUSH in a cluster that this group knows of; 0: none
 }
 
 // Programs counts the scripts and functions.
 func (s *Store) Programs() ProgramCounts {
-	n := s.programs.Counts()
 	return ProgramCounts{
-		Scripts: n.Scripts, Libraries: n.Libraries, Functions: n.Functions,
-		Memory: s.programs.Memory(s.level), LibraryMemory: s.programs.LibraryMemory(s.level), Evicted: n.Evicted,
+		Counts: s.programs.Counts(),
+		Memory: s.programs.Memory(s.level), LibraryMemory: s.programs.LibraryMemory(s.level),
 		Flushed: s.programs.ScriptsFlushed(),
 	}
 }
@@ -109,8 +104,5 @@ func (s *Store) mergePrograms(changes []byte) (refusal string) {
 // MayWrite reports whether a command of the log counts as a write for Redis. Scripts with the
 // flag no-writes do not, and neither does SCRIPT.
 func (s *Store) MayWrite(p *Prepared) bool {
-	if p.transaction == nil {
-		return scripting.MayWrite(s.programs, p.spec, p.Command.Args)
-	}
-	return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return scripting.MayWrite(s.programs, c.Spec, c.Args) })
+	return p.hasPart(func(spec *Spec, args [][]byte) bool { return scripting.MayWrite(s.programs, spec, args) })
 }

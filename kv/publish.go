@@ -10,9 +10,6 @@ import (
 // after the success of their command. It is no part of the state.
 func (s *Store) Listen(listener func(Publication)) { s.exec.Publisher.Listener = listener }
 
-// NotifiesKeyspace reports whether notify-keyspace-events selects any event.
-func (s *Store) NotifiesKeyspace() bool { return s.setup.Settings.Events != 0 }
-
 // MayPublish reports whether the command, or a part of the transaction, can publish through the log.
 func (p *Prepared) MayPublish() bool {
 	if p.transaction != nil {

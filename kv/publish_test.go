@@ -9,10 +9,11 @@ import (
 	"diskv/internal/release"
 	"diskv/internal/state/audience"
 	"diskv/kv"
+	"diskv/kv/internal/request"
 )
 
 func TestPublishAnswersFromTheStampedAudience(t *testing.T) {
-	apply := func(level release.Level, possible kv.Audience, line string) string {
+	apply := func(level release.Level, possible request.Audience, line string) string {
 		s := kv.New()
 		s.RaiseLevel(level)
 		s.Begin(1, 1)
@@ -24,10 +25,10 @@ func TestPublishAnswersFromTheStampedAudience(t *testing.T) {
 		"DISKV.EXEC a 0 3 PUBLISH a m 3 SPUBLISH a m",
 	} {
 		require.Equal(t, "*2\r\n:0\r\n:0\r\n", apply(release.Second, 0, line))
-		require.Equal(t, "*2\r\n:1\r\n:0\r\n", apply(release.Second, kv.ChannelAudience, line))
-		require.Equal(t, "*2\r\n:0\r\n:1\r\n", apply(release.Second, kv.ShardAudience, line))
+		require.Equal(t, "*2\r\n:1\r\n:0\r\n", apply(release.Second, request.ChannelAudience, line))
+		require.Equal(t, "*2\r\n:0\r\n:1\r\n", apply(release.Second, request.ShardAudience, line))
 		require.Equal(t, "*2\r\n:0\r\n:0\r\n", apply(release.First, 0, line))
-		require.Contains(t, apply(release.First, kv.ChannelAudience, line), "unknown flags", "as in release 0.1")
+		require.Contains(t, apply(release.First, request.ChannelAudience, line), "unknown flags", "as in release 0.1")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv/internal/image"
+	"diskv/kv/internal/inspect"
 	"diskv/shard"
 )
 
@@ -17,13 +18,13 @@ func TestReadImageRecord(t *testing.T) {
 	s.Apply(nil, set.Append(nil))
 	once := Command{Session: NewSessionID(8e9, 5), Seq: 2, Args: [][]byte{[]byte("append"), []byte("k"), []byte("w")}}
 	s.Apply(nil, once.Append(nil))
-	var got []ImageRecord
+	var got []inspect.ImageRecord
 	require.NoError(t, s.Image().Records(func(b []byte) error {
 		rec, err := new(ImageReader).Read(append([]byte(nil), b...))
 		got = append(got, rec)
 		return err
 	}))
-	require.Equal(t, []ImageRecord{
+	require.Equal(t, []inspect.ImageRecord{
 		{Kind: "state", Count: 3, Slot: 7, LogTime: 9e9},
 		{Kind: "keys", Count: 1, Items: []ImageItem{{Type: TypeString, Key: []byte("k"), Value: []byte("vw"), Changed: 7, Expiry: 9500}}},
 		{Kind: "sessions", Count: 1, Sessions: []ImageSession{{ID: once.Session, Seq: 2, Shard: shard.Of([]byte("k")), Used: 9000, Reply: []byte(":2\r\n")}}},

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 )
 
@@ -51,7 +52,7 @@ func TestForfeitedShardsComeFromEarlierOwners(t *testing.T) {
 		return m.apply(kv.AppendRedirect(nil, 3, 2, m.store.Migration().Group, sources))
 	}
 	require.Equal(t, "+OK\r\n", redirect(three))
-	require.Equal(t, kv.Served, three.store.ShardState(lost), "group 2 alone had it")
+	require.Equal(t, kv.Served, three.store.Shards().ShardState(lost), "group 2 alone had it")
 	require.Equal(t, "awaited awaited elsewhere elsewhere", three.states(ids))
 	kv.RequireInvariants(t, three.store)
 	three.pull(one, 1)
@@ -59,7 +60,7 @@ func TestForfeitedShardsComeFromEarlierOwners(t *testing.T) {
 	require.Equal(t, ":20\r\n", three.do("STRLEN "+tags[1]))
 	require.Equal(t, uint64(3), three.store.Migration().Settled)
 	kv.RequireInvariants(t, three.store)
-	require.Contains(t, redirect(three), "-"+kv.CodeStaleChunk+" ")
+	require.Contains(t, redirect(three), "-"+sharding.CodeStaleChunk+" ")
 
 	// Group 1 also gets back shards that it still keeps itself.
 	for batch := 0; one.store.Migration().Outgoing[0].Waiting > 0; batch++ {
@@ -98,9 +99,9 @@ func TestRecoveredGroupServesItsShards(t *testing.T) {
 	}
 	require.Contains(t, again.do("FLUSHALL"), "-CLUSTERDOWN this group serves nothing until")
 	require.Contains(t, again.do("DBSIZE"), "-CLUSTERDOWN ")
-	require.Contains(t, again.apply(kv.AppendAttach(nil, 2)), "-"+kv.CodeStaleConfig+" ")
+	require.Contains(t, again.apply(kv.AppendAttach(nil, 2)), "-"+sharding.CodeStaleConfig+" ")
 	require.Equal(t, "+OK\r\n", again.take(c[2], nil))
-	require.Equal(t, kv.Elsewhere, again.store.ShardState(12182), "nobody serves a shard here that has to leave")
+	require.Equal(t, kv.Elsewhere, again.store.Shards().ShardState(12182), "nobody serves a shard here that has to leave")
 	kv.RequireInvariants(t, again.store)
 	require.Equal(t, "+OK\r\n", again.apply(kv.AppendAttach(nil, 2)))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", again.do("GET foo"))
@@ -124,16 +125,16 @@ func TestRecoveredGroupSkipsConfigs(t *testing.T) {
 	one.do("SET bar old")
 	one.take(c[2], nil)
 	one.freeze(2, 2, 0)
-	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+kv.CodeStaleConfig+" ")
+	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
 	one.store.BeginAnew()
 	kv.RequireInvariants(t, one.store)
 	require.Equal(t, "+OK\r\n", one.apply(kv.AppendJump(nil, c[4])))
 	kv.RequireInvariants(t, one.store)
-	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+kv.CodeStaleConfig+" ")
+	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
 	require.Equal(t, "+OK\r\n", one.apply(kv.AppendAttach(nil, 4)))
 	h := one.store.Migration()
 	require.Equal(t, []any{uint64(4), 0, 0}, []any{h.Settled, len(h.Incoming), len(h.Outgoing)})
-	require.Equal(t, kv.Served, one.store.ShardState(0))
+	require.Equal(t, kv.Served, one.store.Shards().ShardState(0))
 	require.Contains(t, one.do("GET foo"), "-WRONGSHARD ")
 	require.Equal(t, "$3\r\nold\r\n", one.do("GET bar"))
 	require.Equal(t, ":1\r\n", one.do("DBSIZE"))
@@ -152,7 +153,7 @@ func TestStreamRestartsWithRecoveredSource(t *testing.T) {
 			in := b.store.Migration().Incoming[0]
 			batch, err := kv.CursorBatch(in.Cursor)
 			require.NoError(t, err)
-			o, ok := from.store.Outgoing(2, 2, batch)
+			o, ok := from.store.Shards().Outgoing(2, 2, batch)
 			require.True(t, ok)
 			chunk, err := o.Chunk(in.Cursor, 0)
 			require.NoError(t, err)
@@ -167,7 +168,7 @@ func TestStreamRestartsWithRecoveredSource(t *testing.T) {
 	cursor := b.store.Migration().Incoming[0].Cursor
 	batch, err := kv.CursorBatch(cursor)
 	require.NoError(t, err)
-	o, ok := again.store.Outgoing(2, 2, batch)
+	o, ok := again.store.Shards().Outgoing(2, 2, batch)
 	require.True(t, ok, "batch 0 is the first one")
 	_, err = o.Chunk(cursor, 0)
 	require.ErrorContains(t, err, "cursor belongs to another batch")

@@ -27,15 +27,7 @@ const maxRiderArgs = request.PacedSteps / 8
 const riderMemory = 256 << 10
 
 // ridingCommands has the reads of values that need no more than a view. A search may have to wait for its index.
-var ridingCommands = func() map[*Spec]bool {
-	all := make(map[*Spec]bool)
-	for _, container := range slices.Concat(generic.Commands, types.Commands()) {
-		for _, s := range append([]*Spec{container}, container.Subcommands...) {
-			all[s] = viewCommands[s]
-		}
-	}
-	return all
-}()
+var ridingCommands = runningOnView(slices.Concat(generic.Commands, types.Commands()))
 
 // MayRide reports whether [Store.Ride] takes the command. narrow means that it names all its keys, so that its view is small.
 func (p *Prepared) MayRide() (rides, narrow bool) {

@@ -39,18 +39,18 @@ func TestCompiledScriptsBorrowFreeMemory(t *testing.T) {
 	m := newScripted(t, release.Current)
 	m.Store.LimitMemory(4 << 20)
 	shas := m.loadLarge(30)
-	require.Zero(t, m.Store.LendToScripts(lent))
+	require.Zero(t, m.Store.Scripts().Lend(lent))
 	m.requireCompiled(t, "EVALSHA", shas)
-	require.Greater(t, m.Store.LendToScripts(lent), int64(1<<20))
-	require.LessOrEqual(t, m.Store.LendToScripts(1<<20), int64(1<<20))
+	require.Greater(t, m.Store.Scripts().Lend(lent), int64(1<<20))
+	require.LessOrEqual(t, m.Store.Scripts().Lend(1<<20), int64(1<<20))
 
-	m.Store.LendToScripts(lent)
+	m.Store.Scripts().Lend(lent)
 	m.requireCompiled(t, "EVALSHA", shas)
 	m.log("SCRIPT", "FLUSH")
 	for range shas {
-		m.Store.LendToScripts(lent)
+		m.Store.Scripts().Lend(lent)
 	}
-	require.Zero(t, m.Store.LendToScripts(lent), "flushed scripts return their memory")
+	require.Zero(t, m.Store.Scripts().Lend(lent), "flushed scripts return their memory")
 }
 
 func TestAReplayKeepsItsScriptsCompiled(t *testing.T) {

@@ -2,6 +2,7 @@ package kv_test
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv"
+	"diskv/shard"
 	"diskv/tests/support/kvtest"
 )
 
@@ -263,13 +265,17 @@ func TestATrialWaitsForTheExpiryOfItsKey(t *testing.T) {
 // traces collects all that a store reports about scripts.
 type traces []string
 
-func (r *traces) add(words ...any)               { *r = append(*r, strings.TrimSpace(fmt.Sprintln(words...))) }
-func (r *traces) Changed(key []byte, _ bool)     { r.add("changed", string(key)) }
-func (r *traces) ChangedAll()                    { r.add("changed all") }
-func (r *traces) Read(key []byte)                { r.add("read", string(key)) }
-func (r *traces) Executed(spec *kv.Spec, _ bool) { r.add("executed", spec.Name) }
-func (r *traces) Rejected(spec *kv.Spec)         { r.add("rejected", spec.Name) }
-func (r *traces) Caught(text []byte)             { r.add("caught", string(text[:3])) }
+func (r *traces) add(words ...any)                     { *r = append(*r, strings.TrimSpace(fmt.Sprintln(words...))) }
+func (r *traces) Changed(key []byte, _ bool)           { r.add("changed", string(key)) }
+func (r *traces) ChangedAll()                          { r.add("changed all") }
+func (r *traces) Flushed()                             { r.ChangedAll() }
+func (r *traces) Swapped()                             { r.ChangedAll() }
+func (r *traces) ShardLeft(shard.ID, iter.Seq[[]byte]) { r.ChangedAll() }
+func (r *traces) WantsReads() bool                     { return true }
+func (r *traces) Read(key []byte)                      { r.add("read", string(key)) }
+func (r *traces) Executed(spec *kv.Spec, _ bool)       { r.add("executed", spec.Name) }
+func (r *traces) Rejected(spec *kv.Spec)               { r.add("rejected", spec.Name) }
+func (r *traces) Caught(text []byte)                   { r.add("caught", string(text[:3])) }
 
 func TestADeclinedTrialLeavesNoTrace(t *testing.T) {
 	m := newScripted(t, release.Current, "DISKV.SETTINGS maxmemory-policy allkeys-lfu lfu-log-factor 0", "SET k 1")
@@ -278,14 +284,14 @@ func TestADeclinedTrialLeavesNoTrace(t *testing.T) {
 	var got traces
 	m.Store.Observe(&got)
 	m.Store.CountIn(&got)
-	m.Store.TraceScripts(func(_ uint8, args [][]byte) { got.add("traced", string(args[0]), m.Store.TracesLogged()) })
+	m.Store.TraceScripts(func(_ uint8, args [][]byte) { got.add("traced", string(args[0]), m.Store.Scripts().TracesLogged()) })
 	counts := func() string {
-		hits, misses := m.Store.Lookups()
+		hits, misses := m.Store.Counts().Hits, m.Store.Counts().Misses
 		var misfits []string
 		for _, misfit := range m.Store.Misfits() {
 			misfits = append(misfits, fmt.Sprint(misfit.Calls))
 		}
-		return fmt.Sprint(hits, misses, misfits, m.Store.TakeMessages())
+		return fmt.Sprint(hits, misses, misfits, m.Store.Scripts().TakeMessages())
 	}
 	frequency := m.Do("OBJECT FREQ k")
 	m.Store.ResetCounts()

@@ -34,16 +34,14 @@ const (
 	CodeSessionExpired = session.CodeExpired      // the group has forgotten the session; the operation may have been executed
 	CodeStaleSeq       = session.CodeStaleSeq     // a later operation of the session was executed
 	CodeSessionInvalid = session.CodeInvalid      // born far in the future, or of another owner; not executed
-	CodeSessionLimit   = session.CodeLimit        // born in the future while the group has many sessions; not executed
 	CodeReplyNotKept   = session.CodeReplyNotKept // executed once, but the group does not remember the reply
 )
 
 // Limits of sessions. They belong to the log format.
 const (
-	SessionLifetime = session.Lifetime    // from the birth on
-	MaxSessions     = session.MaxSessions // that a group remembers
-	MaxSessionReply = session.MaxReply    // bytes of a reply that a group remembers for a retry
-	MaxReplies      = session.MaxReplies  // bytes of all such replies, except small ones
+	SessionLifetime = session.Lifetime   // from the birth on
+	MaxSessionReply = session.MaxReply   // bytes of a reply that a group remembers for a retry
+	MaxReplies      = session.MaxReplies // bytes of all such replies, except small ones
 )
 
 // Sessions returns the number of remembered sessions.

@@ -69,7 +69,7 @@ func TestOwnersMoveWithTheirShards(t *testing.T) {
 	b.take(c[2], c[1])
 	a.freeze(2, 2, 0)
 	a.store = copyOf(t, a.store)
-	o, _ := a.store.Outgoing(2, 2, 0)
+	o, _ := a.store.Shards().Outgoing(2, 2, 0)
 	chunk, err := o.Chunk(nil, 128)
 	require.NoError(t, err)
 	require.EqualValues(t, 3, chunk[0], "version")

@@ -50,23 +50,15 @@ func IsUsersRecord(record []byte) bool { return len(record) > 0 && record[0] == 
 // Users returns the users of the group.
 func (s *Store) Users() *acl.Users { return s.setup.Users }
 
+// Settings returns the settings of the group. The caller must only read them.
+func (s *Store) Settings() *command.Settings { return &s.setup.Settings }
+
 // Setting returns the present value of a setting.
 func (s *Store) Setting(g *GroupSetting) int64 { return g.ValueIn(&s.setup.Settings) }
 
 // MemoryCap returns the setting maxmemory in bytes; 0 means none. The leader includes it in
 // the limit of each batch.
 func (s *Store) MemoryCap() int64 { return s.setup.Settings.MaxMemory }
-
-// StandaloneReplies reports whether members answer probes as a standalone Redis does.
-func (s *Store) StandaloneReplies() bool { return s.setup.Settings.StandaloneReplies != 0 }
-
-// LogsClients reports whether writes should have a [Command.Client], by the setting log-clients.
-func (s *Store) LogsClients() bool {
-	return s.setup.Settings.LogClients != 0
-}
-
-// RedisVersion returns the setting redis-version.
-func (s *Store) RedisVersion() release.RedisVersion { return s.setup.Settings.RedisVersion }
 
 // Logins returns the present users. They do not keep the store alive.
 func (s *Store) Logins() Logins { return s.setup.Logins() }

@@ -169,17 +169,17 @@ func TestAClusterKeepsAChosenReplicatePublishThroughTheUpgrade(t *testing.T) {
 func TestOnlyANewGroupReportsRedis8(t *testing.T) {
 	fresh := kv.New()
 	fresh.RaiseLevel(release.VersionSetting)
-	require.Equal(t, "8.0.0", fresh.RedisVersion().String())
+	require.Equal(t, "8.0.0", fresh.Settings().RedisVersion.String())
 	require.Empty(t, fresh.Image().ChangedSettings())
 
 	old := upgradedGroup(t, sharingGroup(t, 1))
 	old.store.RaiseLevel(release.VersionSetting)
-	require.Equal(t, "7.2.4", old.store.RedisVersion().String())
+	require.Equal(t, "7.2.4", old.store.Settings().RedisVersion.String())
 
 	joining := kv.NewSharded(2)
 	joining.RaiseLevel(release.VersionSetting)
 	command, err := joining.SetupCommand(old.store.Setup())
 	require.NoError(t, err)
 	joining.Apply(nil, command)
-	require.Equal(t, "7.2.4", joining.RedisVersion().String(), "a new group takes the version of its cluster")
+	require.Equal(t, "7.2.4", joining.Settings().RedisVersion.String(), "a new group takes the version of its cluster")
 }

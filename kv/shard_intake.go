@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/state/sizing"
 	"diskv/kv/internal/shortage"
-	"diskv/shard"
 )
 
 // A move that filled its receiver would make that group refuse the writes to its own shards, and take every byte that an
@@ -56,9 +55,6 @@ func (s *Store) HeapForShards(room, roomByFlags int64) int64 {
 	}
 	return sizing.FreeHeap(roomByFlags, room, s.Memory())
 }
-
-// ShardHeap estimates the heap that a served shard takes in a receiver that has its values in memory.
-func (s *Store) ShardHeap(id shard.ID) int64 { return s.shards.Heap(id) }
 
 // NewGroupIntake returns the bounds for an empty group that joins the cluster, and takes over the maxmemory and the policy of this one.
 func (s *Store) NewGroupIntake() ShardIntake {

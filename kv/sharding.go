@@ -2,7 +2,6 @@ package kv
 
 import (
 	"fmt"
-	"slices"
 
 	"diskv/internal/quoted"
 	"diskv/internal/release"
@@ -11,7 +10,6 @@ import (
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
-	"diskv/kv/internal/request"
 	"diskv/kv/internal/setup"
 	"diskv/kv/internal/sharding"
 	"diskv/kv/internal/work"
@@ -36,12 +34,12 @@ func (h shardHost) ShardLeft(id shard.ID, d *keyspace.ShardData) {
 
 func (h shardHost) ShardArrived(d *keyspace.ShardData) {
 	h.tracer.ShardArrived(d)
-	h.observers.changedAll(func(CacheObserver) {})
+	h.observers.waiters.reviewAll()
 	h.feed.End()
 }
 
 func (h shardHost) ServiceChanged() {
-	h.observers.changedAll(nil)
+	h.observers.changedAll(Observer.ChangedAll)
 	h.feed.End()
 }
 
@@ -134,8 +132,5 @@ func (s *Store) Obstacles() (obstacles []string) {
 
 // OnAllKeys reports whether the command, or a part of the transaction, covers all keys of a group.
 func (p *Prepared) OnAllKeys() bool {
-	if p.transaction != nil {
-		return slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec.Flags&command.AllKeys != 0 })
-	}
-	return p.spec != nil && p.spec.Flags&command.AllKeys != 0
+	return p.hasPart(func(s *Spec, _ [][]byte) bool { return s.Flags&command.AllKeys != 0 })
 }

@@ -1,7 +1,6 @@
 package kv
 
 import (
-	"iter"
 	"slices"
 
 	"diskv/kv/internal/sharding"
@@ -43,12 +42,8 @@ const (
 
 // Error codes of shard migration: the first word of the reply.
 const (
-	CodeWrongShard  = sharding.CodeWrongShard  // not executed; the shard and the number of the group's config follow
-	CodeStaleConfig = sharding.CodeStaleConfig // the config is not the next one, or the group cannot take it yet
-	CodeStaleChunk  = sharding.CodeStaleChunk  // the chunk does not begin at the cursor of an incoming stream
-	CodeStaleFreeze = sharding.CodeStaleFreeze // the batch is not the next one for the target group
-	CodeTooEarly    = sharding.CodeTooEarly    // the group still has to freeze shards before a release
-	CodeBadChunk    = sharding.CodeBadChunk    // the chunk was damaged on its way
+	CodeWrongShard = sharding.CodeWrongShard // not executed; the shard and the number of the group's config follow
+	CodeBadChunk   = sharding.CodeBadChunk   // the chunk was damaged on its way
 )
 
 // Limits of shard migration, in bytes.
@@ -148,6 +143,9 @@ func ReadChunkHead(chunk []byte) (ChunkHead, error) {
 // RedateChunk gives a chunk, which [ReadChunkHead] has verified, a later log time of its source, in ns. Its keys have aged until then.
 func RedateChunk(chunk []byte, logTime int64) { sharding.Redate(chunk, logTime) }
 
+// Shards returns the state of shard migration. Only the log and a restore may change it.
+func (s *Store) Shards() *sharding.State { return s.shards }
+
 // Sharded reports whether the group belongs to a sharded cluster.
 func (s *Store) Sharded() bool { return s.shards.Group() != 0 }
 
@@ -157,49 +155,14 @@ func (s *Store) Converted() bool { return s.shards.Shardmasters() != nil }
 // Shardmasters returns the addresses that a converted group has got with [AppendConvert], or nil.
 func (s *Store) Shardmasters() []string { return slices.Clone(s.shards.Shardmasters()) }
 
-// Foreign reports whether a lineage belongs to another copy of this group's cluster.
-func (s *Store) Foreign(lineage uint64) bool { return s.shards.Foreign(lineage) }
-
 // Migration returns the progress of the group's shard migrations. A plain group has the zero Migration.
 func (s *Store) Migration() Migration { return s.shards.Migration() }
-
-// MigrationVersion returns a number that increases whenever [Store.Migration] or a [Store.ShardState] may
-// have changed, also when a store from a later image replaces this one. Other processes have other numbers.
-func (s *Store) MigrationVersion() uint64 { return s.shards.Version() }
-
-// ShardState returns the state of a shard in this group.
-func (s *Store) ShardState(id shard.ID) ShardState { return s.shards.ShardState(id) }
 
 // Untouched returns a function that reports whether it is certain that no command in this group has ever changed a key. It is
 // for tools that lack the first log of a young group, and is valid until the next command.
 func (s *Store) Untouched() func(key []byte) bool {
-	return s.space.Untouched(func(id shard.ID) bool { return s.ShardState(id) >= Held })
+	return s.space.Untouched(func(id shard.ID) bool { return s.shards.ShardState(id) >= Held })
 }
-
-// AwaitedFrom returns the group from which an awaited shard comes, or 0.
-func (s *Store) AwaitedFrom(id shard.ID) shard.GroupID { return s.shards.AwaitedFrom(id) }
-
-// WaitingBytes returns the size of a departure's shards that are not frozen yet.
-func (s *Store) WaitingBytes(of Departure) int64 { return s.shards.WaitingBytes(of) }
-
-// ShardSizes yields the served shards that have keys.
-func (s *Store) ShardSizes() iter.Seq2[shard.ID, ShardSize] { return s.shards.Sizes() }
-
-// ShardElements returns the number of keys of a served shard, and estimates the entries of its collections from a sample of keys.
-func (s *Store) ShardElements(id shard.ID, sample int) (keys, entries int64) {
-	return s.shards.Elements(id, sample)
-}
-
-// ShardExpiring estimates the bytes of a served shard's keys with deadlines from a sample of them.
-func (s *Store) ShardExpiring(id shard.ID, sample int) int64 { return s.shards.Expiring(id, sample) }
-
-// ShardsInTransit yields the frozen shards that have keys, and all awaited shards. It looks at one key for each bytesPerSample.
-func (s *Store) ShardsInTransit(bytesPerSample int64) iter.Seq[sharding.Transit] {
-	return s.shards.InTransit(bytesPerSample)
-}
-
-// PartialShardBytes returns the size of the received parts of the shards that arrive now.
-func (s *Store) PartialShardBytes() int64 { return s.shards.PartialBytes() }
 
 // NextBatch returns the first shard and the size of the batch that [AppendFreeze] would freeze now, for some bytes.
 func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
@@ -209,15 +172,6 @@ func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size Shard
 // ErrUnreadableShards is the error of a chunk that this member cannot read now, although it has the batch.
 var ErrUnreadableShards = sharding.ErrUnreadable
 
-// Outgoing returns a frozen batch for a group with a config, until it is released. Batch 0 is the first one.
-func (s *Store) Outgoing(config uint64, to shard.GroupID, batch uint32) (*Outgoing, bool) {
-	return s.shards.Outgoing(config, to, batch)
-}
-
-// Kept yields the shards that this group keeps for others, each with its target group. If a shard has left
-// twice, the later target comes last.
-func (s *Store) Kept(yield func(shard.ID, shard.Group) bool) { s.shards.Kept(yield) }
-
 // BeginAnew turns the store of a survivor into the first state of a new group. The old group may have
 // exchanged shards with others since. So the new one starts detached.
 func (s *Store) BeginAnew() {
@@ -225,10 +179,6 @@ func (s *Store) BeginAnew() {
 	s.caches.reads.forget()
 	s.shards.BeginAnew(s.logTime)
 }
-
-// Relocate turns the state at a mark into the first state of a restored group. Its migrations continue,
-// because all other groups return to the same mark.
-func (s *Store) Relocate(r shard.Relocation) { s.shards.Relocate(r) }
 
 // AppendCallOff appends the command that makes a group skip the batches below floor in the stream from another group.
 func AppendCallOff(dst []byte, config uint64, from shard.GroupID, floor uint32) []byte {
@@ -244,22 +194,4 @@ func AppendThaw(dst []byte, config uint64, to shard.GroupID, a Arrival) []byte {
 // AppendSeal appends the command after which the present batches for a group never thaw.
 func AppendSeal(dst []byte, config uint64, to shard.GroupID) []byte {
 	return sharding.AppendSeal(dst, config, to)
-}
-
-// Arrival describes the call-offs of an incoming stream.
-func (s *Store) Arrival(of Incoming) Arrival { return s.shards.Arrival(of) }
-
-// Thaws reports whether the command of [AppendThaw] would return a shard to service.
-func (s *Store) Thaws(config uint64, to shard.GroupID, a Arrival) bool {
-	return s.shards.Thaws(config, to, a)
-}
-
-// UnfrozenBatch returns the number of the next batch for a config and a target. ok is false if the group has no such shards.
-func (s *Store) UnfrozenBatch(config uint64, to shard.GroupID) (batch uint32, ok bool) {
-	return s.shards.UnfrozenBatch(config, to)
-}
-
-// MayFreeze reports whether a batch that [Store.Outgoing] lacks may still come.
-func (s *Store) MayFreeze(config uint64, to shard.GroupID, batch uint32) bool {
-	return s.shards.MayFreeze(config, to, batch)
 }

@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/resp"
 	"diskv/kv"
+	"diskv/kv/internal/command"
 	"diskv/shard"
 )
 
@@ -125,7 +126,7 @@ func TestAServerAddsItsOwnCommands(t *testing.T) {
 
 func TestFlagNamesMatchRedis(t *testing.T) {
 	require.Equal(t, []string{"write", "denyoom", "fast"}, (kv.Write | kv.DenyOOM | kv.Fast).Words())
-	require.Equal(t, []string{"movablekeys"}, kv.MovableKeys.Words())
+	require.Equal(t, []string{"movablekeys"}, command.MovableKeys.Words())
 	s, _ := kv.Lookup([]byte("scan"))
 	require.Equal(t, []string{"readonly"}, s.Flags.Words())
 }

@@ -3,6 +3,7 @@ package kv
 import (
 	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/exec"
 	"diskv/kv/internal/keyspace"
 	"diskv/shard"
 )
@@ -11,21 +12,12 @@ import (
 // state, and no command reads them.
 type stats struct {
 	expiredKeys, expiredFields, evicted int64
-	unsaved                             int64  // see Unsaved
+	unsaved                             int64  // see [Counts.Unsaved]
 	requests                            uint64 // commands on keys, of any outcome
 
 	lookups      command.Lookups // of all answered commands
 	deletions    audit.Deletions
 	clusterCheck audit.ClusterCheck
-}
-
-// reset implements [Store.ResetCounts].
-func (n *stats) reset() {
-	n.expiredKeys = 0
-	n.expiredFields = 0
-	n.evicted = 0
-	n.lookups = command.Lookups{}
-	n.clusterCheck = audit.ClusterCheck{}
 }
 
 // Keys returns the number of keys in the served shards, including expired keys
@@ -73,23 +65,32 @@ func (s *Store) Databases() (used []DatabaseSize) {
 	return used
 }
 
-// Expired returns the number of expired keys that this store has removed or replaced.
-func (s *Store) Expired() int64 { return s.stats.expiredKeys }
+// Counts are the events that this store has seen since [Store.ResetCounts].
+type Counts struct {
+	ExpiredKeys, ExpiredFields int64 // removed or replaced
+	Evicted                    int64
+	Unsaved                    int64 // changes of keys and programs, since [Store.ResetUnsaved] instead
+	// Hits and Misses tell how often reads have found a key. A store counts its own queries. It counts logged
+	// commands only while it has a tally, and a [Profiler] agrees, so a group counts each once.
+	Hits, Misses int64
+}
 
-// ExpiredFields returns the number of expired fields of hashes that this store has removed or replaced.
-func (s *Store) ExpiredFields() int64 { return s.stats.expiredFields }
+// Counts returns the present counts.
+func (s *Store) Counts() Counts {
+	n := &s.stats
+	return Counts{n.expiredKeys, n.expiredFields, n.evicted, n.unsaved, n.lookups.Hits, n.lookups.Misses}
+}
 
-// Evicted returns the number of keys that this store has evicted.
-func (s *Store) Evicted() int64 { return s.stats.evicted }
+// ResetCounts sets the counts to 0. It also forgets the [Store.Misfits].
+func (s *Store) ResetCounts() {
+	s.stats.expiredKeys = 0
+	s.stats.expiredFields = 0
+	s.stats.evicted = 0
+	s.stats.lookups = command.Lookups{}
+	s.stats.clusterCheck = audit.ClusterCheck{}
+}
 
-// ResetCounts sets [Store.Expired], [Store.ExpiredFields], [Store.Evicted] and [Store.Lookups] to 0.
-// It also forgets the [Store.Misfits].
-func (s *Store) ResetCounts() { s.stats.reset() }
-
-// Unsaved returns the number of changes of keys and programs since [Store.ResetUnsaved].
-func (s *Store) Unsaved() int64 { return s.stats.unsaved }
-
-// ResetUnsaved sets [Store.Unsaved] to 0.
+// ResetUnsaved sets [Counts.Unsaved] to 0.
 func (s *Store) ResetUnsaved() { s.stats.unsaved = 0 }
 
 // Work returns the work of this process on the store so far. It includes expiry and
@@ -97,13 +98,7 @@ func (s *Store) ResetUnsaved() { s.stats.unsaved = 0 }
 func (s *Store) Work() int64 { return s.work }
 
 // CountIn sets the tally of all further commands; nil removes it.
-func (s *Store) CountIn(t Tally) { s.exec.Counting.CountIn(t) }
-
-// Lookups returns how often reads have found a key, and how often not. A store counts its own
-// queries. It counts logged commands only while it has a [Tally], and a [Profiler] agrees, so a group counts each once.
-func (s *Store) Lookups() (hits, misses int64) {
-	return s.stats.lookups.Hits, s.stats.lookups.Misses
-}
+func (s *Store) CountIn(t exec.Tally) { s.exec.Counting.CountIn(t) }
 
 // countLookups counts the reads of a command that has run to its end.
 func (s *Store) countLookups(c *command.Call) {

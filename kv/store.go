@@ -69,19 +69,19 @@ type Store struct {
 	scripting scripting.Scripts
 	plan      plan
 	lowDisk   shortage.Disk
-	leased    leasedReads
 	reaping   bool // the present removals are expiries, evictions or the step of a drop
 
 	droppedLibraries []DroppedLibrary // by rises of the level, until somebody takes them
 	appliedInBatch   int              // the commands of the present batch so far
 
 	// Scratch memory, so that a command allocates only the data that it stores.
-	work      int64 // of all commands so far
-	exec      exec.Executor
-	accesses  int // to keys by the present read, which its view must not count again
-	decoded   Command
-	admitted  exec.Request
-	discarded [64]byte // takes the replies to a source
+	work        int64 // of all commands so far
+	exec        exec.Executor
+	accesses    int // to keys by the present read, which its view must not count again
+	decoded     Command
+	footprinted Command // because the decoded one may belong to a paused command
+	admitted    exec.Request
+	discarded   [64]byte // takes the replies to a source
 }
 
 // caches has the knowledge of this process that makes it faster or wiser than the state alone. No logged

@@ -3,6 +3,7 @@ package kv_test
 import (
 	"bytes"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"testing"
@@ -273,9 +274,13 @@ func TestExceededBudgetChangesNothing(t *testing.T) {
 // seen is an observer that records the changed keys.
 type seen []string
 
-func (s *seen) Changed(key []byte, _ bool) { *s = append(*s, string(key)) }
-func (s *seen) Read([]byte)                {}
-func (s *seen) ChangedAll()                { *s = append(*s, "all") }
+func (s *seen) Changed(key []byte, _ bool)           { *s = append(*s, string(key)) }
+func (s *seen) Flushed()                             { s.ChangedAll() }
+func (s *seen) Swapped()                             { s.ChangedAll() }
+func (s *seen) ShardLeft(shard.ID, iter.Seq[[]byte]) { s.ChangedAll() }
+func (s *seen) WantsReads() bool                     { return true }
+func (s *seen) Read([]byte)                          {}
+func (s *seen) ChangedAll()                          { *s = append(*s, "all") }
 
 func TestATransactionOfASessionIsExecutedOnce(t *testing.T) {
 	m := newMachine(t)

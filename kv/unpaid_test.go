@@ -118,7 +118,7 @@ func TestShardsMoveBetweenFullMembers(t *testing.T) {
 
 	const limit, chunkBytes = 1 << 20, 64 << 10
 	to.Store.LimitMemory(limit)
-	outgoing, _ := from.Store.Outgoing(2, 2, 0)
+	outgoing, _ := from.Store.Shards().Outgoing(2, 2, 0)
 	reply := stepDone
 	for reply == stepDone {
 		chunk, err := outgoing.Chunk(to.Store.Migration().Incoming[0].Cursor, chunkBytes)

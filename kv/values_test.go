@@ -381,7 +381,7 @@ func TestShardsOnTheirWaySpill(t *testing.T) {
 	require.Equal(t, from.stats().Spillable, from.stats().ColdBytes)
 	from.restart()
 	for len(to.Store.Migration().Incoming) > 0 {
-		batch, _ := from.Store.Outgoing(2, 2, 0)
+		batch, _ := from.Store.Shards().Outgoing(2, 2, 0)
 		limit := 3000
 		if len(to.Store.Migration().Incoming[0].Cursor) < 8 { // among the empty shards
 			limit = 51_000
@@ -472,7 +472,7 @@ func TestUnreadableShardsAreNotGone(t *testing.T) {
 		from.Take(c[2], c[1])
 		from.Freeze(2, 2, 0)
 		harm(from)
-		batch, found := from.Store.Outgoing(2, 2, 0)
+		batch, found := from.Store.Shards().Outgoing(2, 2, 0)
 		require.True(t, found, name)
 		_, err := batch.Chunk(nil, kv.MaxChunk)
 		require.Contains(t, migrate.ChunkRefusal(1, err), "IOERR this member cannot read the shards now", name)

@@ -145,7 +145,7 @@ func TestConcurrentReadersOfMigrations(t *testing.T) {
 	a.take(c[2], nil)
 	b.take(c[2], nil)
 	a.freeze(2, 2, 0)
-	out, _ := a.store.Outgoing(2, 2, 0)
+	out, _ := a.store.Shards().Outgoing(2, 2, 0)
 	for round := 1; len(b.store.Migration().Incoming) > 0; round++ {
 		cursor := b.store.Migration().Incoming[0].Cursor
 		chunk := func() string {

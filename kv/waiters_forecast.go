@@ -76,14 +76,11 @@ func mayPush(s *Spec, args [][]byte) bool {
 // appendPushes appends the elements that a command or transaction will probably add.
 func (p *Prepared) appendPushes(dst []push) []push {
 	db := p.Command.DB
-	if p.transaction == nil {
-		return appendPushesOf(dst, db, p.spec, p.Command.Args)
-	}
-	for _, c := range p.transaction.Commands {
-		if c.Spec.Name == "select" {
-			db = databaseOr(c.Args[1], db)
+	for s, args := range p.parts {
+		if s == selectSpec {
+			db = databaseOr(args[1], db)
 		}
-		dst = appendPushesOf(dst, db, c.Spec, c.Args)
+		dst = appendPushesOf(dst, db, s, args)
 	}
 	return dst
 }

@@ -51,19 +51,13 @@ func TestAGuardedMoveRefusesWhatTheOldPrimaryLacks(t *testing.T) {
 	}
 }
 
-type deafObserver struct{}
-
-func (deafObserver) Changed([]byte, bool) {}
-func (deafObserver) ChangedAll()          {}
-func (deafObserver) Read([]byte)          {}
-
 // Only one member gets that client, so the others would refuse what it has stored.
 func TestAClientThatBeginsToTrackDuringAPauseChangesNoRefusal(t *testing.T) {
 	f := switched(t)
 	f.store.RaiseLevel(release.Current)
 	require.Equal(t, stepDone, f.move(switchover.Edit{Phase: switchover.Switched, Guarded: true}))
 	f.store.PauseEvery(1, func() bool {
-		f.store.Observe(deafObserver{})
+		f.store.Observe(new(seen))
 		return true
 	})
 	require.Contains(t, f.do(libraryUsing("v", "server", "")), "would close the way back")

@@ -286,7 +286,7 @@ func (c *Cluster) Replay(ctx context.Context, m Mark, group shard.GroupID, to sh
 	case datadir.Configs:
 		machine.Relocate(to, incarnation)
 	case datadir.Store:
-		machine.Relocate(to)
+		machine.Shards().Relocate(to)
 		s.Service, s.successor = paxos.ServiceSharded, paxos.ClusterID(incarnation(group))
 		if _, stored := machine.ClusterForward(); m[i].Converted && !stored {
 			s.Notes = append(s.Notes, "this group was a plain one at first: start it with --forward if its clients have no cluster mode")

@@ -78,7 +78,7 @@ func (m *shardMover) run(rd *round, options *Options) {
 
 // observe makes a step due if the store has changed in a way that concerns the mover.
 func (m *shardMover) observe(store *kv.Store) {
-	if v := store.MigrationVersion(); m.version != v || m.store != store {
+	if v := store.Shards().Version(); m.version != v || m.store != store {
 		m.store = store
 		m.version = v
 		m.state = store.Migration()

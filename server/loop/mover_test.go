@@ -85,7 +85,7 @@ func TestAGroupTakesItsFirstConfigAtTheLevelOfItsCluster(t *testing.T) {
 	c.group.input(func() { c.group.SetClusterLevel(release.Current) })
 	c.run(3 * time.Second)
 	require.Equal(t, release.Current, c.group.r.Level())
-	require.True(t, c.group.store().ShardState(0).Serves())
+	require.True(t, c.group.store().Shards().ShardState(0).Serves())
 }
 
 func TestTheCensusLogsTheProgressOfAGroup(t *testing.T) {

@@ -22,8 +22,8 @@ func (n *Node) followReserve(r *replica.Replica, now time.Duration) {
 	facts := reserve.Facts{Data: heap + heldBytes(r), OnDisk: r.Machine().Memory() - heap, Resident: ResidentBytes(r), Saving: r.Saving(), Loading: r.Loading()}
 	facts.Working = r.Paused()
 	if store, ok := r.Machine().(datadir.Store); ok {
-		facts.Partial = store.PartialShardBytes()
-		facts.Borrowed = store.LendToScripts(n.reserve.Lendable())
+		facts.Partial = store.Shards().PartialBytes()
+		facts.Borrowed = store.Scripts().Lend(n.reserve.Lendable())
 	}
 	n.reserve.Update(now, facts)
 	if v := activeValues(r); v != nil {

@@ -17,12 +17,12 @@ type shardCounts struct {
 }
 
 func (c *shardCounts) update(store *kv.Store) {
-	if c.store.Value() == store && c.version == store.MigrationVersion() {
+	if c.store.Value() == store && c.version == store.Shards().Version() {
 		return
 	}
-	*c = shardCounts{store: weak.Make(store), version: store.MigrationVersion()}
+	*c = shardCounts{store: weak.Make(store), version: store.Shards().Version()}
 	for id := range shard.ID(shard.Count) {
-		switch store.ShardState(id) {
+		switch store.Shards().ShardState(id) {
 		case kv.Served:
 			c.served++
 		case kv.Leaving:

@@ -216,11 +216,12 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 		s.Service = paxos.ServiceSharded
 	}
 	s.Keys, s.Expires, s.Sessions, s.Data = store.Keys(), store.Expires(), store.Sessions(), store.Bytes()
-	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), store.Expired()
+	counts := store.Counts()
+	s.Programs, s.Databases, s.Expired = store.Programs(), store.Databases(), counts.ExpiredKeys
 	s.HeldReplies, s.HeldRepliesStuck = store.HeldReplies()
-	s.Hits, s.Misses = store.Lookups()
-	s.Evicted, s.Policy = store.Evicted(), store.Policy()
-	s.Unsaved, s.ExpiredFields = store.Unsaved(), store.ExpiredFields()
+	s.Hits, s.Misses = counts.Hits, counts.Misses
+	s.Evicted, s.Policy = counts.Evicted, store.Policy()
+	s.Unsaved, s.ExpiredFields = counts.Unsaved, counts.ExpiredFields
 	s.Source, s.StagedKeys = *store.Source(), store.StagedKeys()
 	s.Source.Login = upstream.Login{}
 	s.Migration, s.MigrationSource = store.Switchover().Phase, store.Switchover().Source
@@ -235,7 +236,7 @@ func (s *Status) describeStore(store *kv.Store, shards *shardCounts) {
 	s.Incoming = len(h.Incoming)
 	s.Outgoing = len(h.Outgoing)
 	for _, d := range h.Outgoing {
-		s.Waiting = append(s.Waiting, store.WaitingBytes(d))
+		s.Waiting = append(s.Waiting, store.Shards().WaitingBytes(d))
 	}
 	if h.Config != nil {
 		s.Config, s.Groups = h.Config.Num, len(h.Config.Groups)

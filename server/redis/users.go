@@ -50,7 +50,7 @@ func (srv *Server) updateUsers(r *replica.Replica) {
 	inherited, leading := srv.listener.Inherited()
 	srv.users.Update(r, inherited, leading)
 	store := node.StoreOf(r)
-	for _, d := range store.TakeDenials() {
+	for _, d := range store.Scripts().TakeDenials() {
 		if srv.listener.CaughtUp(store) {
 			srv.aclLog.AddScript(d)
 		}

@@ -49,7 +49,7 @@ func (rt *Router) CallOff() []byte {
 func floors(r *replica.Replica) (sum uint64) {
 	store := node.StoreOf(r)
 	for _, in := range store.Migration().Incoming {
-		sum += uint64(store.Arrival(in).Floor)
+		sum += uint64(store.Shards().Arrival(in).Floor)
 	}
 	return sum
 }

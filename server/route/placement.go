@@ -23,7 +23,7 @@ type placement struct {
 
 // observe updates state if it has changed.
 func (m *placement) observe(store *kv.Store) {
-	if v := store.MigrationVersion(); m.version != v || m.store != store {
+	if v := store.Shards().Version(); m.version != v || m.store != store {
 		m.store = store
 		m.version = v
 		m.state = store.Migration()
@@ -53,7 +53,7 @@ func (m *placement) describe(store *kv.Store, v *View) {
 		v.Shardmasters = store.Shardmasters()
 	}
 	for id := range shard.ID(shard.Count) {
-		v.shards[id] = store.ShardState(id)
+		v.shards[id] = store.Shards().ShardState(id)
 	}
 	v.Moving = moving(store)
 }
@@ -61,11 +61,11 @@ func (m *placement) describe(store *kv.Store, v *View) {
 // moving returns [View.Moving].
 func moving(store *kv.Store) (ids []shard.ID) {
 	var kept [shard.Count]bool
-	for id := range store.Kept {
+	for id := range store.Shards().Kept {
 		kept[id] = true
 	}
 	for id := range shard.ID(shard.Count) {
-		if state := store.ShardState(id); state == kv.Awaited || state == kv.Leaving || state == kv.Elsewhere && kept[id] {
+		if state := store.Shards().ShardState(id); state == kv.Awaited || state == kv.Leaving || state == kv.Elsewhere && kept[id] {
 			ids = append(ids, id)
 		}
 	}
@@ -87,18 +87,18 @@ func (m *placement) placed() *shard.Config {
 	for _, in := range h.Incoming {
 		addGroup(c, in.From)
 	}
-	for id, to := range m.store.Kept {
-		if m.store.ShardState(id) == kv.Elsewhere {
+	for id, to := range m.store.Shards().Kept {
+		if m.store.Shards().ShardState(id) == kv.Elsewhere {
 			addGroup(c, to)
 			c.Owner[id] = to.ID
 		}
 	}
 	for id := range shard.ID(shard.Count) {
-		switch m.store.ShardState(id) {
+		switch m.store.Shards().ShardState(id) {
 		case kv.Leaving:
 			c.Owner[id] = h.Group
 		case kv.Awaited:
-			c.Owner[id] = m.store.AwaitedFrom(id)
+			c.Owner[id] = m.store.Shards().AwaitedFrom(id)
 		case kv.Held, kv.Served, kv.Elsewhere:
 		}
 	}

@@ -31,11 +31,11 @@ func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.
 		shown := rt.View()
 		if rt.node.Do(func(r *replica.Replica) {
 			store := node.StoreOf(r)
-			foreign = store.Foreign(lineage)
+			foreign = store.Shards().Foreign(lineage)
 			if foreign || r.Level() < release.Floor { // the asking group repeats its request
 				return
 			}
-			frozen, found = store.Outgoing(config, to, batch)
+			frozen, found = store.Shards().Outgoing(config, to, batch)
 			logTime, leading = r.LeaderTime() // the estimate of a follower may lag, but cannot outrun real time
 			if found {
 				waits = false
@@ -46,7 +46,7 @@ func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.
 			}
 			h := store.Migration()
 			applied = h.Config != nil && h.Config.Num >= config
-			waits = store.MayFreeze(config, to, batch)
+			waits = store.Shards().MayFreeze(config, to, batch)
 			if waits && leading {
 				rt.node.Loop().Mover().Wanted(level, config, to, batch, chunkBytes)
 			}

@@ -230,12 +230,12 @@ func (rt *Router) Publish(r *replica.Replica) {
 		store := node.StoreOf(r)
 		rt.placement.describe(store, &next)
 		next.Source = store.Switchover().Primary()
-		next.StandaloneReplies = next.Plain() && store.StandaloneReplies()
+		next.StandaloneReplies = next.Plain() && store.Settings().StandaloneReplies != 0
 		shown := rt.leadersSettings.of(store, next.Stateless)
 		next.RedisVersion = shown.redisVersion
 		next.ReplicatePublish = shown.replicatePublish
 		next.ClusterScope = shown.clusterScope
-		next.LogsClients = store.LogsClients()
+		next.LogsClients = store.Settings().LogClients != 0
 		if r.Founding() && !r.HasLostDisk() || r.AwaitsFirstCommand() {
 			next.StandaloneReplies = next.Plain() && rt.opts.SentinelListen == ""
 		}

@@ -32,8 +32,6 @@ const (
 // settingsPause is the time between two questions for them.
 const settingsPause = 200 * time.Millisecond
 
-var replicatePublish = kv.GroupSettings[slices.IndexFunc(kv.GroupSettings, func(g *kv.GroupSetting) bool { return g.Name == replicatePublishName })]
-
 // leadersSettings are the settings that a stateless member has got from its leader.
 type leadersSettings struct {
 	shown *shownSettings // nil: none yet; used by the loop only
@@ -45,7 +43,7 @@ func (l *leadersSettings) of(store *kv.Store, stateless bool) shownSettings {
 	if stateless && l.shown != nil {
 		return *l.shown
 	}
-	return shownSettings{store.RedisVersion(), store.Setting(replicatePublish) != 0, store.ClusterScope()}
+	return shownSettings{store.Settings().RedisVersion, store.Settings().ReplicatePublish != 0, store.ClusterScope()}
 }
 
 // followSettings asks the leader for its settings if this member turns out to be stateless.

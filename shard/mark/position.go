@@ -37,7 +37,7 @@ func OfStore(s *kv.Store, incarnation uint64) Position {
 		facts = fmt.Appendln(facts, d.Config, d.To.ID, d.Batches, d.Shards) // a thaw lowers the number of shards
 	}
 	for _, in := range h.Incoming {
-		if floor := s.Arrival(in).Floor; floor != 0 {
+		if floor := s.Shards().Arrival(in).Floor; floor != 0 {
 			facts = fmt.Appendln(facts, in.From.ID, floor)
 		}
 	}

@@ -67,7 +67,7 @@ func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 	if m.measured == nil {
 		return
 	}
-	c.arrival = m.measured.Arrival(in)
+	c.arrival = m.measured.Shards().Arrival(in)
 	if !bytes.Equal(c.cursor, in.Cursor) {
 		c.cursor = in.Cursor
 		c.since = m.now
@@ -120,13 +120,13 @@ func (m *Mover) AnswerThaw(store *kv.Store, args [][]byte) []byte {
 	config, from, to := numbers[0], shard.GroupID(numbers[1]), shard.GroupID(numbers[2])
 	told := kv.Arrival{Floor: uint32(numbers[4]), Awaited: args[6]}
 	h := store.Migration()
-	next, departs := store.UnfrozenBatch(config, to)
+	next, departs := store.Shards().UnfrozenBatch(config, to)
 	switch {
-	case h.Group != from || store.Foreign(numbers[3]):
+	case h.Group != from || store.Shards().Foreign(numbers[3]):
 		return resp.AppendError(nil, fmt.Sprintf("ERR this member does not belong to group %d of the caller's cluster", from))
 	case h.Config == nil || h.Config.Num < config || departs && next < told.Floor:
 		return resp.AppendError(nil, CodeNotYet+" this member lags")
-	case store.Thaws(config, to, told):
+	case store.Shards().Thaws(config, to, told):
 		m.propose(kv.AppendThaw(nil, config, to, told))
 		return resp.AppendError(nil, CodeNotYet+" the shards are still frozen")
 	case !departs:

@@ -101,7 +101,7 @@ func (m *marked) restore(positions []mark.Position, network string) *world {
 		}
 		store, err := kv.Restore(records)
 		require.NoError(m.t, err)
-		store.Relocate(r)
+		store.Shards().Relocate(r)
 		g := w.groups[p.ID-1]
 		g.store, g.slot, g.incarnation, g.gone = copyOf(m.t, store), p.Slot, incarnation(p.ID), false
 		g.mover = migrate.New(migrate.Options{Group: p.ID})

@@ -276,12 +276,12 @@ func (w *world) answer(req migrate.Request) resp.Value {
 			}
 			return read(w.t, topic.AppendChanges(nil, g.store, g.incarnation, num(4), num(5)))
 		case "DISKV.PULL":
-			if g.store.Foreign(num(6)) {
+			if g.store.Shards().Foreign(num(6)) {
 				return fail("ERR another lineage")
 			}
 			batch, err := kv.CursorBatch([]byte(args[3]))
 			require.NoError(w.t, err)
-			out, ok := g.store.Outgoing(num(1), shard.GroupID(num(2)), batch)
+			out, ok := g.store.Shards().Outgoing(num(1), shard.GroupID(num(2)), batch)
 			waits := slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
 				return d.Config == num(1) && d.To.ID == shard.GroupID(num(2)) && d.Waiting > 0
 			})
@@ -323,7 +323,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 func (w *world) serving(key string) *group {
 	var found *group
 	for _, g := range w.groups {
-		if !g.gone && g.store.ShardState(shard.Of([]byte(key))).Serves() {
+		if !g.gone && g.store.Shards().ShardState(shard.Of([]byte(key))).Serves() {
 			if found != nil {
 				w.t.Fatalf("two groups serve the shard of %s", key)
 			}

@@ -53,7 +53,7 @@ func (p pacedMove) run(t *testing.T) (r moveRecord) {
 	taken := make(map[shard.ID]bool)
 	for i := 0; len(tags) < p.shards; i++ {
 		tag := fmt.Sprintf("{%d}", i)
-		if id := shard.Of([]byte(tag)); source.store.ShardState(id).Serves() && !taken[id] {
+		if id := shard.Of([]byte(tag)); source.store.Shards().ShardState(id).Serves() && !taken[id] {
 			taken[id] = true
 			tags = append(tags, tag)
 		}
@@ -73,7 +73,7 @@ func (p pacedMove) run(t *testing.T) (r moveRecord) {
 		size, _ := strconv.Atoi(string(req.Args[4]))
 		batch, _ := kv.CursorBatch(req.Args[3])
 		config := source.store.Migration().Config.Num
-		frozen, ok := source.store.Outgoing(config, 2, batch)
+		frozen, ok := source.store.Shards().Outgoing(config, 2, batch)
 		if !ok {
 			source.mover.Wanted(release.Current, config, 2, batch, size)
 			later(func() { answer(req) })
@@ -211,7 +211,7 @@ func TestAWantedBatchIsPulledDespiteTheDebtOfAnotherStream(t *testing.T) {
 	config := w.configs[len(w.configs)-1]
 	source.apply(kv.AppendTakeConfig(nil, config, nil))
 	source.apply(kv.AppendFreeze(nil, config.Num, 2, 0, mib))
-	frozen, _ := source.store.Outgoing(config.Num, 2, 0)
+	frozen, _ := source.store.Shards().Outgoing(config.Num, 2, 0)
 	chunk, err := frozen.Chunk(nil, mib)
 	require.NoError(t, err)
 	reply, err := migrate.AppendPart(nil, chunk, 0, mib, 0)

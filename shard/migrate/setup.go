@@ -78,7 +78,7 @@ func (m *Mover) refusedSetup() string {
 // applied the config has every edit from before the caller's join.
 func AppendSetup(dst []byte, store *kv.Store, id shard.GroupID, lineage, config uint64) []byte {
 	switch h := store.Migration(); {
-	case h.Group != id || store.Foreign(lineage):
+	case h.Group != id || store.Shards().Foreign(lineage):
 		return resp.AppendError(dst, fmt.Sprintf("ERR this member does not belong to group %d of the caller's cluster", id))
 	case h.Config == nil || h.Config.Num < config:
 		return resp.AppendError(dst, fmt.Sprintf("%s config %d has not been applied here", CodeNotYet, config))

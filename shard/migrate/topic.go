@@ -48,7 +48,7 @@ func (t *Topic) Refuse(store *kv.Store, id shard.GroupID, lineage uint64) string
 	switch {
 	case !t.shared(store):
 		return fmt.Sprintf("ERR this group shares no %s: it has no config", t.Noun)
-	case store.Migration().Group != id || store.Foreign(lineage):
+	case store.Migration().Group != id || store.Shards().Foreign(lineage):
 		return fmt.Sprintf("ERR this member does not belong to group %d of the caller's cluster", id)
 	}
 	return ""

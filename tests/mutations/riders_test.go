@@ -52,7 +52,7 @@ var ofRiders = []mutation{
 		"if places < 0 {", "if places < 0 && !MUTANT {",
 		"server", "TestAPartEndsWithItsPlaces"},
 	{"a rider copies a large value", "kv/ride.go",
-		"allowance := s.allowanceWith(riderMemory)", "allowance := s.allowanceWith(riderMemory); if MUTANT { allowance.Memory = attemptMemory }",
+		"	return s.ride(dst, query, exec", "if MUTANT { return s.ride(dst, query, exec.Allowance{Work: allowance, Memory: attemptMemory}, spill.Outside) }; return s.ride(dst, query, exec",
 		"server", "TestALongRiderWithoutASpoolGetsAnError"},
 	{"the work of a pipeline has no bound", "kv/pipeline.go",
 		"c.work > mostPipelineWork", "c.work > mostPipelineWork && !MUTANT",

@@ -168,7 +168,7 @@ func (n *node) checkCache(client int, c *cache, leaderless bool) {
 			n.w.fail("client %d keeps %s in its cache, although member %v has long had no leader", client, key, n)
 		case changed && (next.slot < m.slot || next.slot == m.slot && !m.open):
 			n.w.fail("client %d keeps %s of slot %d in its cache; it changed in slot %d, and member %v has applied slot %d", client, key, read.slot, next.slot, n, m.slot)
-		case m.store.Sharded() && !m.paused && !m.store.ShardState(shard.Of([]byte(key))).Serves():
+		case m.store.Sharded() && !m.paused && !m.store.Shards().ShardState(shard.Of([]byte(key))).Serves():
 			n.w.fail("client %d keeps %s in its cache, although member %v no longer serves its shard", client, key, n)
 		}
 	}

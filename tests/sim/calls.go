@@ -262,8 +262,8 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	limit, _ := resp.ParseInt(args[4])
 	level := release.Level(must(strconv.Atoi(string(args[7]))))
 	batch := must(kv.CursorBatch(args[3]))
-	frozen, ok := m.store.Outgoing(uint64(config), shard.GroupID(to), batch)
-	waits := m.store.MayFreeze(uint64(config), shard.GroupID(to), batch)
+	frozen, ok := m.store.Shards().Outgoing(uint64(config), shard.GroupID(to), batch)
+	waits := m.store.Shards().MayFreeze(uint64(config), shard.GroupID(to), batch)
 	withheld := false
 	if heir := string(args[len(args)-1]) == "SEALED"; ok && heir {
 		withheld = n.loop.Mover().Withholds(frozen, uint64(config), shard.GroupID(to), n.led)

@@ -445,7 +445,7 @@ func (c *checker) executed(m *machine, command, reply []byte) {
 		}
 		return
 	}
-	victims := m.store.Evicted() - m.evicted
+	victims := m.store.Counts().Evicted - m.evicted
 	m.evicted += victims
 	h, command, headed := origin.Cut(command)
 	if headed && first {

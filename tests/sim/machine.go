@@ -128,7 +128,7 @@ func (m *machine) observe() {
 
 // look updates the state of shard migration from the store.
 func (m *machine) look() {
-	m.migration, m.version = m.store.Migration(), m.store.MigrationVersion()
+	m.migration, m.version = m.store.Migration(), m.store.Shards().Version()
 	m.config = m.migration.Config
 }
 

@@ -115,7 +115,7 @@ func (v *moves) executed(m *machine, op *operation) {
 	}
 	v.w.conversion.checkHeir(m)
 	now := tenure{since: since, group: m.node.w.id}
-	if m.store.ShardState(id) == kv.Leaving {
+	if m.store.Shards().ShardState(id) == kv.Leaving {
 		v.w.mark("cluster: served while leaving")
 	}
 	if old := v.tenures[id]; since < old.since {
@@ -137,7 +137,7 @@ func (v *moves) tenureOf(m *machine, id shard.ID) (since uint64, ok bool) {
 		return 1, true // its conversion continues the tenure
 	case m.config == nil:
 		return 0, false
-	case m.store.ShardState(id) == kv.Leaving:
+	case m.store.Shards().ShardState(id) == kv.Leaving:
 		num := m.config.Num - 1 // its own config may give a thawed shard back
 		for num > 0 && v.configs[num].Owner[id] != m.node.w.id {
 			num--
@@ -172,7 +172,7 @@ func (v *moves) migrated(m *machine, reply []byte, first bool) {
 			v.w.mark("cluster: no memory for a chunk")
 		}
 	}
-	if m.version == m.store.MigrationVersion() {
+	if m.version == m.store.Shards().Version() {
 		return
 	}
 	old := m.migration
@@ -392,7 +392,7 @@ func (v *moves) checkPlaces() {
 				if c.Owner[id] == g.id {
 					want = kv.Served
 				}
-				if got := store.ShardState(id); got != want {
+				if got := store.Shards().ShardState(id); got != want {
 					g.fail("member %d has shard %d as %v at the end, which group %d owns", n.id, id, got, c.Owner[id])
 				}
 				if want == kv.Elsewhere && store.KeysIn(id) > 0 {

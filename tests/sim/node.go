@@ -442,7 +442,7 @@ func (n *node) redirect(a *attempt) bool {
 	}
 	m := n.machine()
 	id := a.op.shard()
-	if m.store.ShardState(id).Serves() {
+	if m.store.Shards().ShardState(id).Serves() {
 		return false
 	}
 	n.sendAnswer(a, answer{wrong: true, owner: n.w.ownerOf(m.config, id)})

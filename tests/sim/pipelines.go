@@ -59,7 +59,7 @@ func (m *machine) checkOrder(op *operation, earlier []*request) {
 	if !wrongShard([]byte(op.outcome)) {
 		m.node.w.fail("%v overtakes %v of its pipeline, which has missed its shard", op, earlier[missed].op)
 	}
-	if m.store.ShardState(op.shard()).Serves() {
+	if m.store.Shards().ShardState(op.shard()).Serves() {
 		m.node.w.mark("cluster: pipeline stopped")
 	}
 }

@@ -96,20 +96,20 @@ func (t *Table) ChangedAll() {
 	}
 }
 
-// Flushed implements kv.CacheObserver.
+// Flushed implements kv.Observer.
 func (t *Table) Flushed() {
 	t.forgetAll()
 	t.outdated = nil
 	t.flushed = true
 }
 
-// Swapped implements kv.CacheObserver. A client with prefixes takes it as a flush.
+// Swapped implements kv.Observer. A client with prefixes takes it as a flush.
 func (t *Table) Swapped() {
 	t.outdateAll()
 	t.swapped = true
 }
 
-// ShardLeft implements kv.CacheObserver. As in Redis Cluster, a client with prefixes gets the keys that have left.
+// ShardLeft implements kv.Observer. As in Redis Cluster, a client with prefixes gets the keys that have left.
 func (t *Table) ShardLeft(id shard.ID, keys iter.Seq[[]byte]) {
 	if t.left == nil {
 		t.left = make(map[shard.ID]struct{})

@@ -7,6 +7,7 @@ import (
 
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
 	"diskv/shard"
 )
 
@@ -34,6 +35,10 @@ type victim struct {
 	worth int64
 }
 
+func compareWorth(a, b victim) int {
+	return cmp.Or(cmp.Compare(a.worth, b.worth), cmp.Compare(a.Changed(), b.Changed()))
+}
+
 // chooser holds the hands. The zero value is ready.
 type chooser struct {
 	hands  []hand
@@ -46,6 +51,7 @@ type hand struct {
 	db    int
 	shard shard.ID
 	from  *keyspace.Item // nil: the start of the shard
+	work  int64          // so far. It belongs to the log format, because [Sweep] counts it.
 }
 
 // choose returns keys of about a number of bytes, at least one, and their size. The policy must have a candidate.
@@ -70,9 +76,7 @@ func (c *chooser) choose(s *keyspace.Space, p command.Policy, bytes int64, worth
 				v.worth = worth(v.Item)
 			}
 		}
-		slices.SortFunc(c.drawn, func(a, b victim) int {
-			return cmp.Or(cmp.Compare(a.worth, b.worth), cmp.Compare(a.Changed(), b.Changed()))
-		})
+		slices.SortFunc(c.drawn, compareWorth)
 		share := c.drawn
 		if candidates > fewKeys && !p.Random() {
 			share = share[:len(share)/drawsPerVictim]
@@ -110,7 +114,7 @@ func (c *chooser) place(s *keyspace.Space) hand {
 		db++
 	}
 	it, _ := s.DBs[db].Random(c.chance)
-	return hand{db, shard.Of(it.Key()), it.Bookmark()}
+	return hand{db: db, shard: shard.Of(it.Key()), from: it.Bookmark()}
 }
 
 // take appends the next n candidates. The space must have that many.
@@ -118,14 +122,17 @@ func (h *hand) take(dst []victim, s *keyspace.Space, p command.Policy, n int) []
 	for ; ; h.db, h.shard, h.from = (h.db+1)%keyspace.MaxDatabases, 0, nil {
 		db := &s.DBs[h.db]
 		for ; h.shard < shard.Count && p.Candidates(db.Keys, db.Expires) > 0; h.shard, h.from = h.shard+1, nil {
+			h.work += work.Skip
 			if db.Shards[h.shard] == nil {
 				continue
 			}
+			h.work += work.Shard
 			for it := range db.Shards[h.shard].From(h.from, p.Volatile()) {
 				if n == 0 {
 					h.from = it.Bookmark()
 					return dst
 				}
+				h.work += work.Visit
 				dst, n = append(dst, victim{Item: it, DB: db.Number}), n-1
 			}
 		}

@@ -281,7 +281,7 @@ func (p *Set) LoadedBytes() int64 { return p.bytes[Loaded] }
 // Counts describes a set.
 type Counts struct {
 	Scripts, Libraries, Functions int
-	Evicted                       int64
+	Evicted                       int64 // scripts, since the state was loaded
 }
 
 // Counts counts the scripts and functions.

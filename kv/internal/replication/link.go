@@ -258,22 +258,16 @@ func (l *Link) Bytes() int64 {
 	return n
 }
 
-// LinkImage is a [Link] at one moment, without its copy.
-type LinkImage struct {
-	State upstream.State
-	Move  switchover.State
-}
-
-// Image returns the present state.
-func (l *Link) Image() LinkImage { return LinkImage{l.State, l.Move} }
+// WithoutCopy returns the present state for an image.
+func (l *Link) WithoutCopy() Link { return Link{State: l.State, Move: l.Move} }
 
 // Write adds the records of the source and of the move, unless the group has never had one.
-func (m *LinkImage) Write(w *image.Writer) {
-	if m.State != (upstream.State{}) {
-		w.Record(image.Source, m.State.Append)
+func (l *Link) Write(w *image.Writer) {
+	if l.State != (upstream.State{}) {
+		w.Record(image.Source, l.State.Append)
 	}
-	if m.Move.Version != 0 {
-		w.Record(image.Switchover, m.Move.Append)
+	if l.Move.Version != 0 {
+		w.Record(image.Switchover, l.Move.Append)
 	}
 }
 

@@ -50,7 +50,7 @@ func (h *host) admit(args [][]byte) (a request.Admission, refusal string) {
 	c := h.outer
 	spec, known := h.find(args)
 	switch {
-	case !known && c.Has(release.ValkeyScripting) && slices.Contains(ServerCommands, lowerName(args[0])):
+	case !known && c.Has(release.ValkeyScripting) && slices.Contains(ServerCommands, LowerName(args[0])):
 		return a, errNotInScripts
 	case (!known || !c.FromSource && forbiddenInScripts(c.Settings, args[0])) && !c.Has(release.ValkeyScripting):
 		return a, "ERR Unknown Redis command called from script"
@@ -153,7 +153,7 @@ func (h *host) Permits(args [][]byte) (permitted, known bool) {
 // forbiddenInScripts reports whether the setting script-forbidden-commands has a command. A member refuses its clients the commands
 // that rename-command has removed, and a script would be a way around that. But it runs at all members, so it can obey only a setting of the group.
 func forbiddenInScripts(settings *command.Settings, name []byte) bool {
-	return settings.ForbiddenInScripts != 0 && setup.ForbidsInScripts(settings, lowerName(name))
+	return settings.ForbiddenInScripts != 0 && setup.ForbidsInScripts(settings, LowerName(name))
 }
 
 // errAllKeysInScript returns the refusal of a command on all keys in a script.

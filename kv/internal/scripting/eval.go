@@ -126,7 +126,7 @@ func evalSHA(c *command.Call) {
 	if !countsKeys(c, command.ErrNotInteger) || c.Checking() {
 		return
 	}
-	s, sha := of(c), lowerName(c.Args[1])
+	s, sha := of(c), LowerName(c.Args[1])
 	defer s.limitScript(c, sha).End()
 	called := s.findScript(c, sha)
 	if called == nil {
@@ -255,7 +255,7 @@ func scriptExists(c *command.Call) {
 	}
 	c.Out = resp.AppendArray(c.Out, len(c.Args)-2)
 	for _, sha := range c.Args[2:] {
-		known := of(c).programs().Script(lowerName(sha))
+		known := of(c).programs().Script(LowerName(sha))
 		if known != nil && c.Logged {
 			of(c).noteCall(c, known) // see Scripts.TakeUses
 		}
@@ -268,7 +268,7 @@ func scriptShow(c *command.Call) {
 	if c.Checking() || !c.Spend(work.Key) {
 		return
 	}
-	if s := of(c).programs().Script(lowerName(c.Args[2])); s != nil {
+	if s := of(c).programs().Script(LowerName(c.Args[2])); s != nil {
 		c.Texts(s.Source)
 	} else {
 		c.Fail("NOSCRIPT No matching script.")

@@ -56,7 +56,7 @@ func fcall(c *command.Call) {
 	if !countsKeys(c, "ERR Bad number of keys provided") || c.Checking() {
 		return
 	}
-	s, name := of(c), lowerName(c.Args[1])
+	s, name := of(c), LowerName(c.Args[1])
 	f := s.programs().Function(name)
 	if f == nil {
 		c.Fail("ERR Function not found")
@@ -163,7 +163,7 @@ func functionList(c *command.Call) {
 			return
 		default:
 			i++
-			g.Pattern, filtered = []byte(lowerName(c.Args[i])), true
+			g.Pattern, filtered = []byte(LowerName(c.Args[i])), true
 		}
 	}
 	if c.Checking() {
@@ -171,7 +171,7 @@ func functionList(c *command.Call) {
 	}
 	var found []*script.Library
 	for l := range of(c).programs().Libraries {
-		if !filtered || g.Match([]byte(lowerName([]byte(l.Name)))) {
+		if !filtered || g.Match([]byte(LowerName([]byte(l.Name)))) {
 			found = append(found, l)
 		}
 		if !c.Spend(work.Visit*len(l.Functions) + 4*len(l.Name)) {

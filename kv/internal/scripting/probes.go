@@ -45,8 +45,8 @@ func infoInScript(c *command.Call) {
 	var text []byte
 	section := func(name, format string, values ...any) bool {
 		wanted := len(c.Args) == 1 || slices.ContainsFunc(c.Args[1:], func(arg []byte) bool {
-			word := lowerName(arg)
-			return word == lowerName([]byte(name)) || word == "all" || word == "default" || word == "everything"
+			word := LowerName(arg)
+			return word == LowerName([]byte(name)) || word == "all" || word == "default" || word == "everything"
 		})
 		if wanted && len(text) > 0 {
 			text = append(text, "\r\n"...)

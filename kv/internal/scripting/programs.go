@@ -84,8 +84,8 @@ func LibrarySources(p *program.Set) (sources []string) {
 	return sources
 }
 
-// lowerName converts the name of a script or function for a look-up.
-func lowerName(name []byte) string {
+// LowerName converts the name of a command, script or function for a look-up.
+func LowerName(name []byte) string {
 	lower := bytes.Clone(command.Cut(name, script.MaxName+1))
 	for i, b := range lower {
 		if b >= 'A' && b <= 'Z' {
@@ -101,7 +101,7 @@ func MayWrite(programs *program.Set, spec *command.Spec, args [][]byte) bool {
 		return spec.IsWrite() && !slices.Contains(scriptSubcommands, spec)
 	}
 	// The argument is a source or a name. A function may have the name of a script.
-	name, flags := lowerName(args[1]), script.DeclaredFlags(args[1])
+	name, flags := LowerName(args[1]), script.DeclaredFlags(args[1])
 	if known, f := programs.Script(name), programs.Function(name); known != nil && f == nil {
 		flags = known.Flags
 	} else if f != nil && known == nil {

@@ -86,32 +86,40 @@ func ChoiceSyntax(words ...string) Syntax {
 	}, func(value int64) string { return words[value] }}
 }
 
-var modulesSyntax = Syntax{parseModules, formatModules}
-
-func parseModules(text []byte) (bits int64, refusal string) {
-	wrong := "argument(s) must be among the modules " + formatModules(-1)
-	if len(text) > maxSettingText {
-		return 0, wrong
-	}
-	for name := range bytes.FieldsSeq(text) {
-		i := slices.IndexFunc(datatype.Modules, func(m datatype.Module) bool { return strings.EqualFold(m.Name, string(name)) })
-		if i < 0 {
+// setSyntax accepts a list of names, and gives each one the bit of its index.
+func setSyntax(names []string, equal func(a, b string) bool, wrong string) Syntax {
+	parse := func(text []byte) (bits int64, refusal string) {
+		if len(text) > maxSettingText {
 			return 0, wrong
 		}
-		bits |= 1 << i
+		for word := range strings.FieldsSeq(string(text)) {
+			i := slices.IndexFunc(names, func(name string) bool { return equal(name, word) })
+			if i < 0 {
+				return 0, wrong
+			}
+			bits |= 1 << i
+		}
+		return bits, ""
 	}
-	return bits, ""
+	format := func(bits int64) string {
+		var set []string
+		for i, name := range names {
+			if bits&(1<<i) != 0 {
+				set = append(set, name)
+			}
+		}
+		return strings.Join(set, " ")
+	}
+	return Syntax{parse, format}
 }
 
-func formatModules(bits int64) string {
+var modulesSyntax = func() Syntax {
 	var names []string
-	for i, m := range datatype.Modules {
-		if bits&(1<<i) != 0 {
-			names = append(names, m.Name)
-		}
+	for _, m := range datatype.Modules {
+		names = append(names, m.Name)
 	}
-	return strings.Join(names, " ")
-}
+	return setSyntax(names, strings.EqualFold, "argument(s) must be among the modules "+strings.Join(names, " "))
+}()
 
 var eventSyntax = Syntax{eventParser(command.EventLetters, "Ag$lshzxeKEtmdnocaSTIV"), formatEvents}
 
@@ -156,32 +164,7 @@ var forbiddable = strings.Fields(`flushall flushdb swapdb keys scan randomkey db
 	dump restore sort sort_ro object expire pexpire expireat pexpireat persist publish spublish
 	mget mset smembers srem spop sinter sunion hgetall lrange zrange`)
 
-var forbiddenSyntax = Syntax{parseForbidden, formatForbidden}
-
-func parseForbidden(text []byte) (bits int64, refusal string) {
-	const wrong = "argument(s) must be commands that scripts can lack"
-	if len(text) > maxSettingText {
-		return 0, wrong
-	}
-	for name := range bytes.FieldsSeq(text) {
-		i := slices.Index(forbiddable, string(name))
-		if i < 0 {
-			return 0, wrong
-		}
-		bits |= 1 << i
-	}
-	return bits, ""
-}
-
-func formatForbidden(bits int64) string {
-	var names []string
-	for i, name := range forbiddable {
-		if bits&(1<<i) != 0 {
-			names = append(names, name)
-		}
-	}
-	return strings.Join(names, " ")
-}
+var forbiddenSyntax = setSyntax(forbiddable, func(a, b string) bool { return a == b }, "argument(s) must be commands that scripts can lack")
 
 // ForbidsInScripts reports whether script-forbidden-commands has a command, whose name is in lower case.
 func ForbidsInScripts(settings *command.Settings, name string) bool {

@@ -194,7 +194,7 @@ func TestToyMigratesToAGroupWithItsLevel(t *testing.T) {
 	addToys(from).Take(c[2], nil)
 	to.Take(c[2], c[1])
 	from.Freeze(2, 2, 0)
-	outgoing, _ := from.Store.Outgoing(2, 2, 0)
+	outgoing, _ := from.Store.Shards().Outgoing(2, 2, 0)
 	chunk, err := outgoing.Chunk(nil, 1<<20)
 	require.NoError(t, err)
 	require.Contains(t, to.Apply(kv.AppendInstall(nil, 2, 1, chunk)), "the type needs feature level")

@@ -81,7 +81,7 @@ func (w *world) move() {
 		w.apply(id, kv.AppendTakeConfig(nil, w.config, nil))
 	}
 	w.apply(from, kv.AppendFreeze(nil, next.Num, to, 0, 1<<30))
-	batch, _ := w.stores[from].Outgoing(next.Num, to, 0)
+	batch, _ := w.stores[from].Shards().Outgoing(next.Num, to, 0)
 	chunk, err := batch.ChunkAt(release.Current, nil, kv.MaxChunk)
 	require.NoError(w.t, err)
 	w.apply(to, kv.AppendInstall(nil, next.Num, from, chunk))

@@ -15,7 +15,7 @@ var scriptLevels = [...]slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelI
 // logScripts writes the messages of redis.log. Only the leader writes those of logged scripts, so that neither
 // followers nor restarts repeat them.
 func (d *Duties) logScripts(r *replica.Replica) {
-	for _, m := range node.StoreOf(r).TakeMessages() {
+	for _, m := range node.StoreOf(r).Scripts().TakeMessages() {
 		if _, _, leading := r.Leader(); leading || m.Unlogged {
 			d.node.Logger().Log(context.Background(), scriptLevels[m.Level], "script", "text", m.Text)
 		}
@@ -30,7 +30,7 @@ func (d *Duties) reportScriptUses(r *replica.Replica, now time.Duration) {
 	if _, low := d.node.LowDisk(); low || now < d.usesAt || r.Paused() {
 		return
 	}
-	if report := node.StoreOf(r).TakeScriptUses(); report != nil {
+	if report := node.StoreOf(r).Scripts().TakeUses(); report != nil {
 		d.usesAt = now + usesInterval
 		d.node.Post(func(r *replica.Replica) { r.Submit(struct{}{}, report) })
 	}

@@ -189,7 +189,7 @@ func (m *Member) Invalidate(r *replica.Replica) {
 	}
 }
 
-var _ kv.CacheObserver = (*tracking.Table)(nil)
+var _ kv.Observer = (*tracking.Table)(nil)
 
 // trackedStore implements [tracking.Store].
 type trackedStore struct{ store *kv.Store }

@@ -156,19 +156,19 @@ func shardSizes(c *Client, _ [][]byte) {
 		rows[0] = append(rows[0], int64(boolInt(disk.Known)), disk.Spare, int64(boolInt(disk.Low)), int64(boolInt(volatile)))
 		rows[0] = append(rows[0], store.HeapForShards(room, r.RoomByFlags()), int64(boolInt(store.MemoryCap() != 0)))
 		bytesPerSample := max(store.Memory()/sampledKeys, 1)
-		for id, size := range store.ShardSizes() {
+		for id, size := range store.Shards().Sizes() {
 			var keys, entries int64
 			sample := int(size.Whole/bytesPerSample) + 1
 			if size.Whole >= leastCountedShard {
-				keys, entries = store.ShardElements(id, sample)
+				keys, entries = store.Shards().Elements(id, sample)
 			}
-			row := []int64{int64(id), size.Whole, size.Resident, keys, entries, store.ShardExpiring(id, sample)}
+			row := []int64{int64(id), size.Whole, size.Resident, keys, entries, store.Shards().Expiring(id, sample)}
 			if size.Whole >= store.Memory()/weighedShards {
-				row = append(row, 0, 0, store.ShardHeap(id))
+				row = append(row, 0, 0, store.Shards().Heap(id))
 			}
 			rows = append(rows, row)
 		}
-		for t := range store.ShardsInTransit(bytesPerSample) {
+		for t := range store.Shards().InTransit(bytesPerSample) {
 			frozen := int64(boolInt(t.From == 0))
 			rows = append(rows, []int64{int64(t.Shard), t.Size.Whole, t.Size.Resident, t.Keys, t.Entries, t.Expiring, frozen, int64(t.From)})
 		}

@@ -88,7 +88,7 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 		if places < 0 {
 			break
 		}
-		if req.isMessage() && node.StoreOf(r).NotifiesKeyspace() {
+		if req.isMessage() && node.StoreOf(r).Settings().Events != 0 {
 			break // the events of later writes would overtake it
 		}
 		if req.kind == writes {

@@ -33,7 +33,7 @@ func recordCallOff(plain *recorder) {
 	source.expect("-"+kv.CodeWrongShard, "GET {t}1")
 	source.expect(":1", "DEL {foo}large")
 
-	out, _ := source.machine.Store.Outgoing(2, 2, 0)
+	out, _ := source.machine.Store.Shards().Outgoing(2, 2, 0)
 	stream := func() kv.Incoming { return target.machine.Store.Migration().Incoming[0] }
 	next := func() []byte {
 		return kv.AppendInstall(nil, 2, 1, must(out.ChunkAt(plain.chapter.Level, stream().Cursor, 6000)))
@@ -45,7 +45,7 @@ func recordCallOff(plain *recorder) {
 	late := next()
 	target.migrate(kv.AppendCallOff(nil, 2, 1, 1))
 	target.apply(late)
-	thaw := kv.AppendThaw(nil, 2, 2, target.machine.Store.Arrival(stream()))
+	thaw := kv.AppendThaw(nil, 2, 2, target.machine.Store.Shards().Arrival(stream()))
 	source.migrate(thaw)
 	source.expect(":101", "APPEND {t}1 a")
 	source.expect("-"+kv.CodeWrongShard, "GET a")
@@ -57,7 +57,7 @@ func recordCallOff(plain *recorder) {
 	// A sealed batch stays frozen.
 	source.migrate(kv.AppendFreeze(nil, 2, 2, 1, 1<<20))
 	source.migrate(kv.AppendSeal(nil, 2, 2))
-	arrival := target.machine.Store.Arrival(stream())
+	arrival := target.machine.Store.Shards().Arrival(stream())
 	arrival.Floor = 2
 	source.migrate(kv.AppendThaw(nil, 2, 2, arrival))
 	source.expect("-"+kv.CodeWrongShard, "GET {t}1")
@@ -82,7 +82,7 @@ func recordMovingCache(plain *recorder) {
 	source.migrate(kv.AppendFreeze(nil, 2, 2, 0, 1<<30))
 	source.limitEdge(source.encode(words("SET bar a")))
 	target.migrate(kv.AppendCallOff(nil, 2, 1, 1))
-	source.migrate(kv.AppendThaw(nil, 2, 2, target.machine.Store.Arrival(target.machine.Store.Migration().Incoming[0])))
+	source.migrate(kv.AppendThaw(nil, 2, 2, target.machine.Store.Shards().Arrival(target.machine.Store.Migration().Incoming[0])))
 	source.expect(":600001", "STRLEN {t}0")
 	source.image()
 }

@@ -98,7 +98,7 @@ func recordReserves(r *recorder) {
 	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
 	one.migrate(kv.AppendFreeze(nil, 2, 2, 0, 1<<30))
 	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
-	out, _ := one.machine.Store.Outgoing(2, 2, 0)
+	out, _ := one.machine.Store.Shards().Outgoing(2, 2, 0)
 	for range 2 {
 		two.limitEdge(kv.AppendInstall(nil, 2, 1, must(out.Chunk(two.machine.Store.Migration().Incoming[0].Cursor, 6000))))
 	}
@@ -111,7 +111,7 @@ func recordEviction(r *recorder, policy string) {
 	r.do("DISKV.SETTINGS maxmemory-policy " + policy)
 	r.repeat(600, "redis.call('select', i % 2) redis.call('set', 'k' .. i, i) if i % 3 > 0 then redis.call('expire', 'k' .. i, 900 + i % 50) end")
 	r.next.MemoryLimit = r.machine.Store.Memory() + 1000
-	before, proposals := r.machine.Store.Evicted(), 0
+	before, proposals := r.machine.Store.Counts().Evicted, 0
 	for i := range 80 {
 		r.add(words(fmt.Sprint("GET k", r.random.IntN(600))))
 		r.add(words(fmt.Sprint("OBJECT ", r.pick("FREQ", "IDLETIME"), " k", r.random.IntN(600))))
@@ -128,7 +128,7 @@ func recordEviction(r *recorder, policy string) {
 			proposals++
 		}
 	}
-	if proposals == 0 || r.machine.Store.Evicted() == before {
+	if proposals == 0 || r.machine.Store.Counts().Evicted == before {
 		log.Panicf("%s evicts nothing", policy)
 	}
 	r.mix(100)

@@ -42,7 +42,7 @@ func (r *recorder) pull(from *recorder) {
 	for step := 0; len(r.machine.Store.Migration().Incoming) > 0; step++ {
 		in := r.machine.Store.Migration().Incoming[0]
 		batch := must(kv.CursorBatch(in.Cursor))
-		out, frozen := from.machine.Store.Outgoing(in.Config, in.To, batch)
+		out, frozen := from.machine.Store.Shards().Outgoing(in.Config, in.To, batch)
 		if !frozen {
 			from.apply(kv.AppendRelease(nil, in.Config, in.To))
 			from.migrate(kv.AppendFreeze(nil, in.Config, in.To, batch, 4000))

@@ -118,7 +118,7 @@ func checkMoving(ctx context.Context, p process.Programs) error {
 	if len(out) != 1 || out[0].Batches == 0 || len(in) != 1 || in[0].Shards == 0 {
 		return fmt.Errorf("group 1 sends %+v, and group 2 awaits %+v", out, in)
 	}
-	if len(maps.Collect(target.ShardSizes())) == 0 {
+	if len(maps.Collect(target.Shards().Sizes())) == 0 {
 		return errors.New("group 2 serves no key yet")
 	}
 	if used := target.Memory(); used < LargeBytes/8 || used > LargeBytes*7/8 {

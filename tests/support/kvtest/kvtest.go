@@ -318,7 +318,7 @@ func (m *Machine) Pull(from *Machine, limit int) {
 		}
 		batch, err := kv.CursorBatch(in.Cursor)
 		require.NoError(m.T, err)
-		o, ok := from.Store.Outgoing(in.Config, in.To, batch)
+		o, ok := from.Store.Shards().Outgoing(in.Config, in.To, batch)
 		if !ok {
 			require.Equal(m.T, "+OK\r\n", from.Freeze(in.Config, in.To, int(batch)))
 			continue

@@ -272,12 +272,12 @@ func (l *logs) followShards(id shard.GroupID) {
 	l.away[id] = away
 	known, version := false, uint64(0)
 	r.Step = func() error {
-		if l.plan.writes.count == 0 || known && version == r.Store().MigrationVersion() {
+		if l.plan.writes.count == 0 || known && version == r.Store().Shards().Version() {
 			return nil
 		}
-		known, version = true, r.Store().MigrationVersion()
+		known, version = true, r.Store().Shards().Version()
 		for s := range shard.ID(shard.Count) {
-			away[s] = away[s] || r.Store().ShardState(s) < kv.Held
+			away[s] = away[s] || r.Store().Shards().ShardState(s) < kv.Held
 		}
 		return nil
 	}
@@ -387,7 +387,7 @@ func (l *logs) passGap(ctx context.Context, id shard.GroupID, gap error) error {
 	l.plan.definitions.lateGap = l.plan.definitions.lateGap || late
 	unseen := &Write{Group: id, gap: true}
 	for e := range l.plan.each {
-		if id != 0 && r.Store().ShardState(e.shard) < kv.Held {
+		if id != 0 && r.Store().Shards().ShardState(e.shard) < kv.Held {
 			continue
 		}
 		e.now = r.Store().Value(int(e.db), []byte(e.key))
@@ -453,7 +453,7 @@ func (l *logs) readHolders(ctx context.Context) (*view, error) {
 		switch g := earlier.group(id); {
 		case live.group(id) == nil: // it joins or leaves, so nobody has told its present slot
 			for s := range shard.ID(shard.Count) {
-				v.unsure[s] = v.unsure[s] || r.Store().ShardState(s) != kv.Elsewhere
+				v.unsure[s] = v.unsure[s] || r.Store().Shards().ShardState(s) != kv.Elsewhere
 			}
 		case g == nil:
 		case configOf(r.Store()) == g.settled: // no shard has arrived since

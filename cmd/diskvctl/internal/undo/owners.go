@@ -37,15 +37,15 @@ func (o owners) note(r *history.Reader) {
 
 // follow records the configs that a reader passes, until the call of its result.
 func (o owners) follow(r *history.Reader) (stop func()) {
-	step, version, num := r.Step, r.Store().MigrationVersion(), configOf(r.Store())
+	step, version, num := r.Step, r.Store().Shards().Version(), configOf(r.Store())
 	if _, known := o[num]; !known {
 		o.note(r)
 	}
 	check := func() {
-		if version == r.Store().MigrationVersion() {
+		if version == r.Store().Shards().Version() {
 			return
 		}
-		version = r.Store().MigrationVersion()
+		version = r.Store().Shards().Version()
 		if present := configOf(r.Store()); present != num {
 			num = present
 			o.note(r)

@@ -90,8 +90,8 @@ func TestEventsOfDatesOfFields(t *testing.T) {
 	require.Equal(t, "hexpired h", do("HLEN h"), "a query waits for the time to be chosen")
 	m.Sleep(time.Second)
 	require.Equal(t, "hexpired h, del h", do("EXISTS h"))
-	require.EqualValues(t, 4, m.Store.ExpiredFields())
-	require.Zero(t, m.Store.Expired())
+	require.EqualValues(t, 4, m.Store.Counts().ExpiredFields)
+	require.Zero(t, m.Store.Counts().ExpiredKeys)
 }
 
 // A command may meet expired fields before their regular removal.
@@ -121,7 +121,7 @@ func TestExpiredFieldsThatAreNotRemovedYet(t *testing.T) {
 	for range 20 {
 		m.Begin()
 	}
-	require.EqualValues(t, 10_004, m.Store.ExpiredFields())
+	require.EqualValues(t, 10_004, m.Store.Counts().ExpiredFields)
 }
 
 func TestRemovalOfFieldsIsBounded(t *testing.T) {
@@ -137,7 +137,7 @@ func TestRemovalOfFieldsIsBounded(t *testing.T) {
 	m.Sleep(time.Second)
 	for removed := int64(512); removed < n; removed += 512 {
 		m.Begin()
-		require.Equal(t, removed, m.Store.ExpiredFields())
+		require.Equal(t, removed, m.Store.Counts().ExpiredFields)
 	}
 	m.Begin()
 	requireReplies(m, [][2]string{{"HGETALL clog", "%1 $5 stays $1 1"}, {"TTL clog", ":99"}})
@@ -155,7 +155,7 @@ func TestRemovalOfFieldsKeepsUpWithWrites(t *testing.T) {
 		line += " f" + strconv.Itoa(i) + " 1"
 	}
 	m.DoArgs(kvtest.Args(t, line))
-	require.EqualValues(t, 5000, m.Store.ExpiredFields())
+	require.EqualValues(t, 5000, m.Store.Counts().ExpiredFields)
 }
 
 func TestHashWithoutLiveFieldsIsRemovedInOneStep(t *testing.T) {
@@ -166,7 +166,7 @@ func TestHashWithoutLiveFieldsIsRemovedInOneStep(t *testing.T) {
 	m.Sleep(time.Second)
 	m.Begin()
 	require.Zero(t, m.Store.Keys())
-	require.EqualValues(t, 10_000, m.Store.ExpiredFields())
+	require.EqualValues(t, 10_000, m.Store.Counts().ExpiredFields)
 }
 
 func TestRandomFieldDoesNotPassAllExpiredOnes(t *testing.T) {

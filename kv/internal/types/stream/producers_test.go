@@ -124,7 +124,7 @@ func TestProducersMoveOnlyToAGroupWithTheirLevel(t *testing.T) {
 	a.Take(c[2], nil)
 	b.Take(c[2], c[1])
 	require.Equal(t, "+OK\r\n", a.Freeze(2, 2, 0))
-	batch, _ := a.Store.Outgoing(2, 2, 0)
+	batch, _ := a.Store.Shards().Outgoing(2, 2, 0)
 	chunk, err := batch.Chunk(nil, 1<<20)
 	require.NoError(t, err)
 	require.Contains(t, b.Apply(kv.AppendInstall(nil, 2, 1, chunk)), kv.CodeBadChunk)
