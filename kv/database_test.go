@@ -112,14 +112,6 @@ func TestFlushAllEmptiesTheMostDatabases(t *testing.T) {
 }
 
 func TestGoldenBytesOfDatabases(t *testing.T) {
-	c := kv.Command{DB: 3, Args: args(t, "X")}
-	require.Equal(t, golden.Hex("01 02 00000000 03 10 01000000 01000000 58"), c.Append(nil))
-	require.Len(t, c.Append(nil), c.Size())
-	for _, wrong := range []string{"00 10", "00 00", "03 03", "03 41"} {
-		_, err := kv.DecodeCommand(golden.Hex("01 02 00000000 " + wrong + " 01000000 01000000 58"))
-		require.Error(t, err, wrong)
-	}
-
 	m := newMachine(t)
 	m.do("SWAPDB 0 3")
 	all := records(t, m.store.Image())

@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"diskv/internal/golden"
 	"diskv/kv"
 )
 
@@ -61,15 +60,6 @@ func TestSlowPatternOfAUserEndsWithTheBudget(t *testing.T) {
 	m := newMachine(t).as("+@all ~*[" + strings.Repeat("b", 30<<10) + "]")
 	require.Contains(t, m.do("INCR "+strings.Repeat("a", 30<<10)+"b"), "work budget")
 	require.Zero(t, m.store.Keys())
-}
-
-func TestGoldenCommandWithAUser(t *testing.T) {
-	c, encoded := kv.Command{User: "u", Args: args(t, "x")}, golden.Hex("01 80 00000000 01000000 75 01000000 01000000 78")
-	require.Equal(t, encoded, c.Append(nil))
-	require.Len(t, encoded, c.Size())
-	decoded, err := kv.DecodeCommand(encoded)
-	require.NoError(t, err)
-	require.Equal(t, c, decoded)
 }
 
 func TestNewUserPassesNoRightsToADeletedOneOfItsName(t *testing.T) {

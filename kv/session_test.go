@@ -112,19 +112,6 @@ func TestSessionArgumentsAreValidated(t *testing.T) {
 	require.Contains(t, m.do("DISKV.ONCE k "+strings.Repeat("f", 32)+" 1 INCR k"), "was never issued")
 }
 
-func TestSessionIDsReadBack(t *testing.T) {
-	id := kv.NewSessionID(epoch, 0xabcdef)
-	require.Equal(t, "0000018bcfe568000000000000abcdef", id.String())
-	back, err := kv.ParseSessionID([]byte(id.String()))
-	require.NoError(t, err)
-	require.Equal(t, id, back)
-	require.Equal(t, epoch, id.Birth())
-	require.True(t, id.IsValid())
-	require.False(t, kv.SessionID{}.IsValid())
-	require.Negative(t, id.Compare(kv.NewSessionID(epoch, 0xabcdf0)))
-	require.Positive(t, id.Compare(kv.NewSessionID(epoch-int64(time.Second), 0xffffff)))
-}
-
 func TestSessionExpiresAtItsLifetime(t *testing.T) {
 	m := newMachine(t)
 	id := kv.NewSessionID(m.now, 7)

@@ -292,11 +292,6 @@ func TestWaitRefundRestoresTheKey(t *testing.T) {
 	}
 }
 
-func TestWaitingCommandGoldenBytes(t *testing.T) {
-	c := kv.Command{Waiting: true, Args: [][]byte{[]byte("x")}}
-	require.Equal(t, []byte{1, 64, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0, 0, 0, 'x'}, c.Append(nil))
-}
-
 // The first client claims the element of k, but takes that of j.
 func TestWaitersTimeOutOnlyOnEmptyKeys(t *testing.T) {
 	l := newWaitingLeader(t)

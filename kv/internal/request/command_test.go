@@ -52,6 +52,18 @@ var goldenCommands = map[string]struct {
 		request.Command{Follows: true, LowDisk: true, Counted: true, Args: [][]byte{[]byte("a")}},
 		"04 06 08 01 00 00000000 01000000 01000000 61",
 	},
+	"with a user": {
+		request.Command{User: "u", Args: [][]byte{[]byte("x")}},
+		"01 80 00000000 01000000 75 01000000 01000000 78",
+	},
+	"waiting": {
+		request.Command{Waiting: true, Args: [][]byte{[]byte("x")}},
+		"01 40 00000000 01000000 01000000 78",
+	},
+	"in a database": {
+		request.Command{DB: 3, Args: [][]byte{[]byte("X")}},
+		"01 02 00000000 03 10 01000000 01000000 58",
+	},
 	"with an audience": {
 		request.Command{Audience: request.ShardAudience, Args: [][]byte{[]byte("a")}},
 		"01 10 00000000 01000000 01000000 61",
@@ -75,8 +87,12 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 			want := golden.Hex(tc.want)
 			require.Equal(t, want, tc.command.Append(nil))
 			require.Equal(t, append([]byte("x"), want...), tc.command.Append([]byte("x")))
+			require.Len(t, want, tc.command.Size())
 			back, err := request.DecodeCommand(want)
 			require.NoError(t, err)
+			require.Equal(t, tc.command.User, back.User)
+			require.Equal(t, tc.command.Waiting, back.Waiting)
+			require.Equal(t, tc.command.DB, back.DB)
 			require.Equal(t, tc.command.Session, back.Session)
 			require.Equal(t, tc.command.Seq, back.Seq)
 			require.Equal(t, tc.command.Follows, back.Follows)
@@ -97,6 +113,20 @@ func TestCommandsHaveGoldenBytes(t *testing.T) {
 				require.Error(t, err, "cut at %d", n)
 			}
 		})
+	}
+}
+
+func TestAUserAloneSetsNoOtherField(t *testing.T) {
+	c := goldenCommands["with a user"]
+	back, err := request.DecodeCommand(golden.Hex(c.want))
+	require.NoError(t, err)
+	require.Equal(t, c.command, back)
+}
+
+func TestDecodeCommandRejectsInvalidDatabases(t *testing.T) {
+	for _, wrong := range []string{"00 10", "00 00", "03 03", "03 41"} {
+		_, err := request.DecodeCommand(golden.Hex("01 02 00000000 " + wrong + " 01000000 01000000 58"))
+		require.Error(t, err, wrong)
 	}
 }
 

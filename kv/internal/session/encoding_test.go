@@ -3,6 +3,7 @@ package session
 import (
 	"encoding/hex"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,4 +32,18 @@ func TestTheGoldenBytesOfAHeldPop(t *testing.T) {
 	read, valid := ReadEntry(wire.NewReader(entry))
 	require.True(t, valid)
 	require.Equal(t, effect, read.Effect)
+}
+
+func TestIDsReadBack(t *testing.T) {
+	const birth = int64(1_700_000_000 * time.Second)
+	id := NewID(birth, 0xabcdef)
+	require.Equal(t, "0000018bcfe568000000000000abcdef", id.String())
+	back, err := ParseID([]byte(id.String()))
+	require.NoError(t, err)
+	require.Equal(t, id, back)
+	require.Equal(t, birth, id.Birth())
+	require.True(t, id.IsValid())
+	require.False(t, ID{}.IsValid())
+	require.Negative(t, id.Compare(NewID(birth, 0xabcdf0)))
+	require.Positive(t, id.Compare(NewID(birth-int64(time.Second), 0xffffff)))
 }
