@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-
 	"diskv/internal/redis/verdict"
 	"diskv/kv"
 	"diskv/server/internal/command"
