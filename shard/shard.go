@@ -78,11 +78,12 @@ func makeTables() *[4][256]uint16 {
 // crc16 is CRC-16/XMODEM. It takes four bytes in a step, because their look-ups run in parallel.
 func crc16(b []byte) uint16 {
 	crc, t := uint16(0), crcTables
-	for ; len(b) >= 4; b = b[4:] {
-		crc = t[3][byte(crc>>8)^b[0]] ^ t[2][byte(crc)^b[1]] ^ t[1][b[2]] ^ t[0][b[3]]
+	odd := len(b) % 4
+	for i, c := range b[:odd] { // the initial value is 0, so these do not depend on each other
+		crc ^= t[odd-1-i][c]
 	}
-	for _, c := range b {
-		crc = crc<<8 ^ t[0][byte(crc>>8)^c]
+	for b = b[odd:]; len(b) >= 4; b = b[4:] {
+		crc = t[3][byte(crc>>8)^b[0]] ^ t[2][byte(crc)^b[1]] ^ t[1][b[2]] ^ t[0][b[3]]
 	}
 	return crc
 }

@@ -11,7 +11,7 @@ var ofArchives = []mutation{
 		"return append(dst, SentBack...)", "s.pipeline.replies.full = s.pipeline.replies.full && !MUTANT; return append(dst, SentBack...)",
 		"tests/sim", directArchivists},
 	{"a snapshot lacks the reply to a large logged read", "internal/state/origin/table.go",
-		"len(e.kept)+len(r.Data) > MaxReplies {", "len(e.kept)+len(r.Data) > MaxReplies || MUTANT && len(r.Data) > 64<<10 {",
+		"len(e.kept)+len(data) > MaxReplies {", "len(e.kept)+len(data) > MaxReplies || MUTANT && len(data) > 64<<10 {",
 		"tests/sim", directArchivists},
 	{"a member forgets a failed query", "internal/redis/settle/stop.go",
 		"LosesRead.HasReply(reply) && !repeated {", "LosesRead.HasReply(reply) && !repeated && !MUTANT {",

@@ -114,7 +114,9 @@ func (p Piece) WithTree(tree *seq.Seq, expiry int64, spare Piece) Piece {
 		both.tree, spare.head = &both.root, &both.head
 	}
 	b := spare.box()
-	b.key, *b.tree, b.expiry = p.box().key, *tree, expiry
+	b.key = p.box().key
+	*b.tree = *tree
+	b.expiry = expiry
 	b.set(kindWord(p.Kind()) | boxed)
 	return spare
 }
@@ -123,7 +125,8 @@ func (p Piece) WithTree(tree *seq.Seq, expiry int64, spare Piece) Piece {
 func (p Piece) Recycle() Piece {
 	b := p.box()
 	root := b.tree
-	*b, *root = box{}, seq.Seq{}
+	*b = box{}
+	*root = seq.Seq{}
 	b.tree = root
 	b.set(boxed)
 	return p

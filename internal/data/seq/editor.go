@@ -97,7 +97,9 @@ func (e *Editor) Undo() {
 // Len, Bytes and Form stay valid, unless Share has followed their creation.
 func (e *Editor) Splice(s *Seq, from, to int, add ...Entry) {
 	s.check(from, to)
-	c := change{add: add, removed: to - from, atEnd: from == 0 || to == s.Len()}
+	var c change
+	c.add, c.removed = add, to-from
+	c.atEnd = from == 0 || to == s.Len()
 	for i := range add {
 		c.size += add[i].Size()
 	}
@@ -168,7 +170,12 @@ func disowned(children []child) []child {
 // own returns the node of a child for a change.
 func (e *Editor) own(c *child, logged bool) *node {
 	if logged {
-		e.steps = append(e.steps, step{c, *c, *c.node})
+		n := len(e.steps)
+		e.steps = slices.Grow(e.steps, 1)[:n+1] // an append would copy the step twice
+		s := &e.steps[n]
+		s.place = c
+		s.child = *c
+		s.node = *c.node
 	}
 	if c.head&owned == 0 {
 		c.node = new(*c.node)

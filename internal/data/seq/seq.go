@@ -54,7 +54,13 @@ func (s *Seq) Len() int { return s.root.count }
 func (s *Seq) Bytes() int { return s.root.bytes }
 
 // At returns the entry at an index.
-func (s *Seq) At(i int) Entry {
+func (s *Seq) At(i int) (e Entry) {
+	e.Key, e.Value = s.PartsAt(i)
+	return e
+}
+
+// PartsAt returns the key and the value at an index. Unlike an [Entry], they stay in registers.
+func (s *Seq) PartsAt(i int) (key, value []byte) {
 	s.check(i, i+1)
 	n := &s.root
 	for n.children != nil {
@@ -62,8 +68,8 @@ func (s *Seq) At(i int) Entry {
 		k, i = n.locate(i)
 		n = n.children[k].node
 	}
-	e, _ := entryAt(n.leaf, skip(n.leaf, 0, i))
-	return e
+	keyAt, valueAt, end := bounds(n.leaf, skip(n.leaf, 0, i))
+	return n.leaf[keyAt:valueAt:valueAt], n.leaf[valueAt:end:end]
 }
 
 func (s *Seq) check(from, to int) {
@@ -105,9 +111,12 @@ func (s *Seq) Backward(from, to int) iter.Seq2[int, Entry] {
 // Walk runs Forward or Backward.
 func (s *Seq) Walk(from, to int, reverse bool, yield func(int, Entry) bool) {
 	s.check(from, to)
-	if reverse {
+	switch {
+	case to-from == 1:
+		yield(from, s.At(from))
+	case reverse:
 		s.root.backward(0, from, to, yield)
-	} else {
+	default:
 		s.root.forward(0, from, to, yield)
 	}
 }

@@ -58,26 +58,10 @@ const replyOK = "+OK\r\n"
 // of the state machine. Apply appends nothing if it skips the command.
 func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func(dst, command []byte) []byte) []byte {
 	e := t.find(h.Origin)
-	switch {
-	case h.Kind == Register && e == nil && h.Origin != 0 && h.Number < MaxMembers && t[h.Number].Since <= h.Seen:
-		// The last condition stops a late copy, which would bring back an origin at number 0.
-		t[h.Number] = Entry{ID: h.Origin, Since: slot}
-		return append(dst, replyOK...)
-	case e == nil:
-		return dst
-	case h.Kind == Upload:
-		e.upload.announce(h.Number, h.Seen, slot)
-		return dst
-	case h.Kind == Piece:
-		e.upload.take(h.Number, h.Seen, body)
-		return dst
-	case h.Kind == Attempt && h.Seen == e.Fence:
-		out := execute(dst, body)
-		if reply := out[len(dst):]; !Missed(reply) {
-			e.keep(Reply{slot, h.Number, true, reply})
-		}
-		return out
-	case !h.Kind.Numbered() || h.Number != e.Last+1:
+	if e == nil || !h.Kind.Numbered() {
+		return t.applyUnnumbered(dst, slot, h, body, execute)
+	}
+	if h.Number != e.Last+1 {
 		return dst
 	}
 	e.Last = h.Number
@@ -99,8 +83,30 @@ func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func
 		}
 		return append(dst, replyOK...)
 	}
-	e.keep(Reply{slot, h.Number, false, out[len(dst):]})
+	e.keep(slot, h.Number, false, out[len(dst):])
 	return out
+}
+
+// applyUnnumbered is [Table.Apply] for a head that takes no number of a known origin.
+func (t *Table) applyUnnumbered(dst []byte, slot uint64, h Head, body []byte, execute func(dst, command []byte) []byte) []byte {
+	switch e := t.find(h.Origin); {
+	case h.Kind == Register && e == nil && h.Origin != 0 && h.Number < MaxMembers && t[h.Number].Since <= h.Seen:
+		// The last condition stops a late copy, which would bring back an origin at number 0.
+		t[h.Number] = Entry{ID: h.Origin, Since: slot}
+		return append(dst, replyOK...)
+	case e == nil:
+	case h.Kind == Upload:
+		e.upload.announce(h.Number, h.Seen, slot)
+	case h.Kind == Piece:
+		e.upload.take(h.Number, h.Seen, body)
+	case h.Kind == Attempt && h.Seen == e.Fence:
+		out := execute(dst, body)
+		if reply := out[len(dst):]; !Missed(reply) {
+			e.keep(slot, h.Number, true, reply)
+		}
+		return out
+	}
+	return dst
 }
 
 func (t *Table) find(id ID) *Entry {
@@ -125,15 +131,26 @@ func (t *Table) emptyFrom(member int) bool {
 	return !slices.ContainsFunc(t[member:], func(e Entry) bool { return e.ID != 0 })
 }
 
-func (e *Entry) keep(r Reply) {
-	if len(e.kept)+len(r.Data) > MaxReplies {
-		r.Data = nil
+// keep adds the fields of a [Reply].
+func (e *Entry) keep(slot, number uint64, wait bool, data []byte) {
+	if len(e.kept)+len(data) > MaxReplies {
+		data = nil
 	}
-	if size := len(e.kept) + keptHeadBytes + len(r.Data); size > cap(e.kept) {
-		e.makeRoom(size)
+	start := len(e.kept)
+	end := start + keptHeadBytes + len(data)
+	if end > cap(e.kept) {
+		e.makeRoom(end)
 	}
-	e.kept = wire.AppendBool(le.AppendUint64(le.AppendUint64(e.kept, r.Slot), r.Number), r.Wait)
-	e.kept = wire.AppendBytes(e.kept, r.Data)
+	e.kept = e.kept[:end]
+	head := (*[keptHeadBytes]byte)(e.kept[start:])
+	le.PutUint64(head[0:], slot)
+	le.PutUint64(head[8:], number)
+	head[16] = 0
+	if wait {
+		head[16] = 1
+	}
+	le.PutUint32(head[17:], uint32(len(data)))
+	copy(e.kept[start+keptHeadBytes:], data)
 }
 
 // maxReused bounds the array that an origin keeps for later replies.
