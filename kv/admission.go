@@ -35,26 +35,31 @@ func (s *Store) admit(cmd *Command) (a *exec.Request, refusal string) {
 	return a, refusal
 }
 
+// shortages returns those that a command meets.
+func (s *Store) shortages(cmd *Command, a *exec.Request) (f shortage.Facts) {
+	limit := s.limit()
+	aboveLimit := a.Grows && limit != 0 && s.Memory() > limit // no reserve is negative
+	f.Full = aboveLimit && s.memory().FullForClients(0)
+	f.ReadOnly = s.replicaOf.ReadOnly()
+	f.LowDisk = cmd.LowDisk
+	f.FewReplicas = cmd.FewReplicas
+	f.Draining = s.drain.InUse()
+	return f
+}
+
 // checkShortage decides whether a command must not run now, outside scripts.
 func (s *Store) checkShortage(cmd *Command, a *exec.Request) shortage.Verdict {
-	facts := shortage.Facts{
-		ReadOnly:    s.replicaOf.ReadOnly(),
-		LowDisk:     cmd.LowDisk,
-		FewReplicas: cmd.FewReplicas,
-		Full:        a.Grows && s.memory().FullForClients(0),
-		Draining:    s.drain.InUse(),
-	}
-	if facts.None() {
-		return shortage.Verdict{}
-	}
 	state := shortage.State{Memory: *s.memory(), Now: s.now(), DB: &s.space.DBs[cmd.DB], Programs: s.loadedPrograms()}
-	verdict := shortage.Check(facts, &state, cmd, &a.Admission)
+	verdict := shortage.Check(s.shortages(cmd, a), &state, cmd, &a.Admission)
 	s.work += verdict.Work
 	return verdict
 }
 
 // refuseOrDefer returns the error for a command that must not run now, or "". It notes one that must wait for the end of the command.
 func (s *Store) refuseOrDefer(cmd *Command, a *exec.Request) string {
+	if s.shortages(cmd, a).None() {
+		return ""
+	}
 	verdict := s.checkShortage(cmd, a)
 	a.IfCreated = verdict.Deferred
 	return verdict.Refusal

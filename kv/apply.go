@@ -27,6 +27,9 @@ import (
 //	report              commit.go        tell the observers of the plan
 //
 // The operation of a session asks that session before the check (session.go). Reads join at execute (query.go).
+//
+// The code that a SET meets is larger than the CPU's instruction cache, so each call and each branch on its way costs time, even
+// if it does nothing. Test for a rare case where the test is needed, and handle it in a function of its own. make bench-apply shows the cost.
 
 // Begin starts the batch at slot. logTime, in ns, is the time at which its
 // commands execute. If it is before the time of the last batch, the last time
@@ -90,7 +93,9 @@ func (s *Store) Apply(dst, encoded []byte) []byte {
 		s.pipeline.origin = 0
 		dst = s.apply(dst, encoded)
 	}
-	s.observers.waiters.catchEntries(s)
+	if s.observers.waiters.mayCatch() {
+		s.observers.waiters.catchEntries(s)
+	}
 	s.values.Resume(outer)
 	return dst
 }
@@ -110,20 +115,14 @@ func (s *Store) apply(dst, encoded []byte) []byte {
 	s.work += int64(len(encoded)) // a refused command takes time too
 	s.caches.prefetch.results.forget()
 	s.reap(exec.ReapPerCommand)
-	s.trimReplies()
-	switch {
-	case sharding.IsCommand(encoded):
-		s.plan.current = false
-		return appendOutcome(dst, s.applyMigration(encoded))
-	case upstream.IsStep(encoded) && s.has(release.ReplicaOf):
-		refusal := s.applyStep(encoded)
-		s.plan.current = false
-		return appendOutcome(dst, refusal)
-	case groupopt.IsEdit(encoded) && s.has(release.GroupOptions):
-		return s.options.Apply(dst, encoded)
+	if s.sessions.ExceedsShare(s.limit()) {
+		s.trimReplies()
+	}
+	if s.isFromMember(encoded) {
+		return s.applyFromMember(dst, encoded)
 	}
 	if err := s.decoded.Decode(encoded, s.level); err != nil {
-		dst = resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
+		dst = appendMalformed(dst, err)
 	} else {
 		dst = s.applyCommand(dst, &s.decoded)
 	}
@@ -131,21 +130,38 @@ func (s *Store) apply(dst, encoded []byte) []byte {
 	return dst
 }
 
-// appendOutcome appends a refusal, or OK if that is empty.
-func appendOutcome(dst []byte, refusal string) []byte {
+func appendMalformed(dst []byte, err error) []byte {
+	return resp.AppendError(dst, "ERR malformed command in the log: "+err.Error())
+}
+
+// isFromMember reports whether an entry is no [Command], but a step of a migration or of a source, or an edit of the group's options.
+func (s *Store) isFromMember(encoded []byte) bool {
+	return sharding.IsCommand(encoded) || upstream.IsStep(encoded) && s.has(release.ReplicaOf) || groupopt.IsEdit(encoded) && s.has(release.GroupOptions)
+}
+
+// applyFromMember executes such an entry.
+func (s *Store) applyFromMember(dst, encoded []byte) []byte {
+	var refusal string
+	switch {
+	case sharding.IsCommand(encoded):
+		refusal = s.applyMigration(encoded)
+	case upstream.IsStep(encoded):
+		refusal = s.applyStep(encoded)
+	default:
+		return s.options.Apply(dst, encoded)
+	}
+	s.plan.current = false
 	if refusal != "" {
 		return resp.AppendError(dst, refusal)
 	}
 	return resp.AppendSimple(dst, "OK")
 }
 
-// trimReplies drops kept replies if the sessions exceed their share of the memory.
+// trimReplies drops kept replies until the sessions are within their share of the memory.
 func (s *Store) trimReplies() {
-	if limit := s.limit(); s.sessions.ExceedsShare(limit) {
-		dropped, grown := s.sessions.TrimReplies(limit, s.now())
-		s.work += work.Key * int64(dropped)
-		s.space.Bytes += grown
-	}
+	dropped, grown := s.sessions.TrimReplies(s.limit(), s.now())
+	s.work += work.Key * int64(dropped)
+	s.space.Bytes += grown
 }
 
 // applyCommand admits and executes a decoded command.
@@ -209,8 +225,8 @@ func (s *Store) admitToPipeline(dst []byte, cmd *Command, a *exec.Request) (_ []
 
 // execute checks and runs an admitted command. refusal is that of its admission. executed is false if a refusal came first.
 func (s *Store) execute(dst []byte, cmd *Command, a *exec.Request, refusal string) (reply []byte, executed bool) {
-	mayGrow := a.Grows || a.MayGrow
-	if mayGrow {
+	evicts := (a.Grows || a.MayGrow) && !s.has(release.LoggedVictims)
+	if evicts {
 		s.evictAtLimit()
 	}
 	if refusal == "" {
@@ -232,7 +248,7 @@ func (s *Store) execute(dst []byte, cmd *Command, a *exec.Request, refusal strin
 	if added := s.space.Expires + s.space.DatesSet - deadlines; added > exec.ReapPerCommand {
 		s.reapMany(added)
 	}
-	if mayGrow {
+	if evicts {
 		s.evictAtLimit() // as in Redis, before the next read
 	}
 	return reply, !refused
@@ -255,7 +271,7 @@ func (s *Store) check(cmd *Command, a *exec.Request) (refusal string) {
 
 // runLogged executes a command that has passed its checks, and commits or discards it.
 func (s *Store) runLogged(dst []byte, cmd *Command, a *exec.Request) []byte {
-	out := s.exec.Execute(exec.Way{Mode: command.InLog, Now: s.now()}, dst, cmd, a)
+	out := s.exec.Execute(&s.plan.logged, dst, cmd, a)
 	switch out.Result {
 	case exec.Done:
 		s.watchDeletions(cmd, &a.Admission)

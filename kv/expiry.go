@@ -21,10 +21,14 @@ const reapPerBatch = 512
 
 // reap removes up to n expired sessions, keys and fields. It removes fewer if they make much work for indexes.
 func (s *Store) reap(n int) {
-	now := s.now()
-	if now < s.space.Due {
-		return
+	if s.now() >= s.space.Due {
+		s.reapDue(n)
 	}
+}
+
+// reapDue is reap when something has expired.
+func (s *Store) reapDue(n int) {
+	now := s.now()
 	s.reaping = true
 	for ; n > 0 && !s.indexes.OverBudget(); n-- {
 		s.work += work.Key

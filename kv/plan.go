@@ -14,7 +14,8 @@ import (
 
 // plan is the part of the plan that follows a commit. The executor has the rest.
 type plan struct {
-	current   bool // no fact has changed since [Store.replan]
+	current   bool     // no fact has changed since [Store.replan]
+	logged    exec.Way // of the commands of the batch
 	states    rareStates
 	observers []observer
 	programs  *program.Set // before the present command, while a move is guarded
@@ -55,6 +56,7 @@ func (s *Store) replan() {
 	p.Users = s.setup.Users
 	p.TimeLimit = s.timeLimit()
 	p.WorkingMemory = int(s.workingMemory)
+	s.plan.logged = exec.Way{Mode: command.InLog, Now: s.now()}
 	if states := s.rareStates(); states != s.plan.states {
 		s.install(states)
 	}

@@ -165,7 +165,7 @@ func (s *Store) checkQuery(cmd *Command, a *exec.Request, mayRefuse bool) (refus
 
 // runQuery executes the decoded command outside the log, and ends it. A dry run that has changed anything is overdrawn.
 func (s *Store) runQuery(way exec.Way, dst []byte, a *exec.Request) exec.Outcome {
-	out := s.exec.Execute(way, dst, &s.decoded, a)
+	out := s.exec.Execute(&way, dst, &s.decoded, a)
 	if out.MustRetry {
 		s.forgetReports()
 	}

@@ -1,14 +1,13 @@
 package kv
 
 import (
-	"diskv/internal/release"
 	"diskv/kv/internal/eviction"
 	"diskv/kv/internal/keyspace"
 )
 
-// evictAtLimit frees memory for a growing command. From [release.LoggedVictims] on, only the leader chooses victims.
+// evictAtLimit frees memory for a growing command, below [release.LoggedVictims]. From then on only the leader chooses victims.
 func (s *Store) evictAtLimit() {
-	if s.has(release.LoggedVictims) || !s.CanEvict() || !s.memory().Full(0) {
+	if !s.CanEvict() || !s.memory().Full(0) {
 		return
 	}
 	full := func() bool { return s.CanEvict() && s.memory().Full(0) }

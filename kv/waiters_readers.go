@@ -66,11 +66,11 @@ func (c *catches) noteFed(k *awaitedKey) {
 	}
 }
 
+// mayCatch reports whether a write has fed a key of a blocked reader.
+func (ws *Waiters) mayCatch() bool { return ws != nil && len(ws.catches.fed) > 0 }
+
 // catchEntries runs the readers whose keys the last command of s has changed.
 func (ws *Waiters) catchEntries(s *Store) {
-	if ws == nil || len(ws.catches.fed) == 0 {
-		return
-	}
 	fed := ws.catches.fed
 	ws.catches.fed = nil
 	if s != ws.store || s.exec.Pausing.Ruined {

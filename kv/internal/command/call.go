@@ -309,6 +309,10 @@ func (c *Call) Assign(key, value []byte, expiry int64) {
 
 // Set is Store with the events of a SET that keeps the expiry.
 func (c *Call) Set(key, value []byte, expiry int64) {
+	if c.Settings.Events == 0 {
+		c.Store(key, value, expiry)
+		return
+	}
 	old := c.Replacing(key)
 	c.Store(key, value, expiry)
 	c.NotifyReplaced(old, key, keyspace.TypeString)

@@ -49,7 +49,11 @@ const PublicationBytes = 112
 
 // Notify publishes an event of a command, if the setting has its class. The work does not
 // depend on the listener, which only some members have.
-func (c *Call) Notify(class Events, event string, key []byte) { c.NotifyIn(c.DB, class, event, key) }
+func (c *Call) Notify(class Events, event string, key []byte) {
+	if c.Settings.Events != 0 {
+		c.NotifyIn(c.DB, class, event, key)
+	}
+}
 
 // NotifiesMisses reports whether the read of an absent key publishes an event.
 func (c *Call) NotifiesMisses() bool { return c.Settings.Events&missEvents != 0 }

@@ -310,7 +310,7 @@ func (s *Scans) editLogged(c *command.Call) *Table {
 	if !c.InScript || !s.cloned {
 		c.Spend(work.Program)
 		before := *table
-		c.Space.Record(keyspace.Change{Undo: func() { *table = before }})
+		c.Space.RecordUndo(func() { *table = before })
 		*table, s.cloned = before.clone(), true
 	}
 	return table

@@ -37,11 +37,18 @@ type Collection struct {
 }
 
 // Open returns the value of a key. It is empty for an absent key and after WRONGTYPE.
-func Open(c *command.Call, key []byte, kind keyspace.Type) Collection {
+func Open(c *command.Call, key []byte, kind keyspace.Type) (v Collection) {
+	v.Open(c, key, kind)
+	return v
+}
+
+// Open makes the zero v the result of the function [Open], without a copy.
+func (v *Collection) Open(c *command.Call, key []byte, kind keyspace.Type) {
 	if it, ok := c.Typed(key, kind); ok {
-		return Of(c, it)
+		v.take(c, it)
+	} else {
+		v.C, v.Key, v.Kind = c, key, kind
 	}
-	return Collection{C: c, Key: key, Kind: kind}
 }
 
 // OpenAmong is [Open] for any of several types. An absent key has the first one.
@@ -55,12 +62,23 @@ func OpenAmong(c *command.Call, key []byte, kinds ...keyspace.Type) Collection {
 }
 
 // Of returns the value of an item that is no string.
-func Of(c *command.Call, it keyspace.Item) Collection {
-	entries := it.Entries()
-	return Collection{
-		C: c, Key: it.Key(), Kind: it.Kind(), expiry: it.Expiry(), Existed: true, Entries: entries, stored: it,
-		opened: entries.Len(), members: elementsOf(it.Kind(), &entries),
+func Of(c *command.Call, it keyspace.Item) (v Collection) {
+	v.take(c, it)
+	return v
+}
+
+// take makes the zero v the value of an item.
+func (v *Collection) take(c *command.Call, it keyspace.Item) {
+	v.C, v.Key, v.Kind = c, it.Key(), it.Kind()
+	v.stored, v.Existed = it, true
+	v.expiry = it.Expiry()
+	if large := it.Large(); large != nil {
+		v.Entries = *large
+	} else {
+		v.Entries = it.Entries()
 	}
+	v.opened = v.Len()
+	v.members = elementsOf(v.Kind, &v.Entries)
 }
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
@@ -143,13 +161,14 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 		return
 	}
 	c, size := v.C, 0
-	for _, e := range add {
-		AdmitEntry(c, e, from)
-		size += e.Size()
+	for i := range add {
+		AdmitEntry(c, add[i], from)
+		size += add[i].Size()
 	}
-	c.Spend(v.editWork() + work.Entry*len(add))
+	edit := v.editWork()
+	c.Spend(edit + work.Entry*len(add))
 	c.SpendBytes(size)
-	c.Budget.Wrote(max(work.LeafBytes-v.editWork(), 0))
+	c.Budget.Wrote(max(work.LeafBytes-edit, 0))
 	c.Budget.Hold(size)
 	switch {
 	case size > work.StepBytes:
@@ -234,16 +253,9 @@ func (v *Collection) Save(events ...string) {
 	v.countTaken(events)
 	v.countGained()
 	if v.Len() > 0 {
-		var old command.Replaced
-		if v.replaces {
-			old = c.Replacing(v.Key)
-			c.Note(v.Key, keyspace.Discarded)
-		}
-		v.digestResult()
-		c.Put(c.Space.Successor(v.stored, v.Kind, v.Key, &v.Entries, v.expiry))
-		c.NotifyReplaced(old, v.Key, v.Kind)
+		v.store()
 	}
-	if v.Len() > 0 || v.Existed {
+	if c.Settings.Events != 0 && (v.Len() > 0 || v.Existed) {
 		for _, event := range events {
 			c.Notify(command.EventsOf(v.Kind), event, v.Key)
 		}
@@ -254,7 +266,22 @@ func (v *Collection) Save(events ...string) {
 	v.Changed, v.Existed = false, v.Len() > 0
 }
 
-// countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too.
+// store puts a draft with entries into the state.
+func (v *Collection) store() {
+	c := v.C
+	var old command.Replaced
+	if v.replaces {
+		old = c.Replacing(v.Key)
+		c.Note(v.Key, keyspace.Discarded)
+	}
+	v.digestResult()
+	c.Put(c.Space.Successor(v.stored, v.Kind, v.Key, &v.Entries, v.expiry))
+	if v.replaces {
+		c.NotifyReplaced(old, v.Key, v.Kind)
+	}
+}
+
+// countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too. The last event tells how they have left.
 func (v *Collection) countTaken(events []string) {
 	journal, taken := &v.C.Space.Journal, v.opened-v.Len()
 	v.opened = v.Len()
@@ -265,19 +292,23 @@ func (v *Collection) countTaken(events []string) {
 		taken++
 	}
 	journal.Taken += taken
+	event := ""
+	if len(events) > 0 {
+		event = events[len(events)-1]
+	}
 	switch {
-	case slices.Contains(events, "srem"):
+	case event == "srem":
 		journal.Unlisted += taken
 		return
-	case slices.ContainsFunc(events, isTrim):
+	case isTrim(event):
 		v.C.Note(v.Key, keyspace.Discarded)
 		journal.LostRange = true
 		journal.Trimmed = journal.Trimmed || v.Kind == keyspace.TypeList
 		return
-	case slices.Contains(events, "zrem"), slices.Contains(events, "lrem"):
+	case event == "zrem", event == "lrem":
 		journal.Named += taken
 		v.C.Note(v.Key, keyspace.Named)
-	case slices.ContainsFunc(events, isPop):
+	case isPop(event):
 		v.C.Note(v.Key, keyspace.Taken)
 	}
 	if v.Len() == 0 {

@@ -139,8 +139,9 @@ func (e *Executor) Way() *Way { return &e.way }
 func (e *Executor) Running() (*request.Command, *Request) { return e.command, e.request }
 
 // Execute runs a command or a transaction, and appends its reply to dst. [Executor.End] must follow.
-func (e *Executor) Execute(way Way, dst []byte, cmd *request.Command, req *Request) (out Outcome) {
-	e.way, e.command, e.request = way, cmd, req
+func (e *Executor) Execute(way *Way, dst []byte, cmd *request.Command, req *Request) (out Outcome) {
+	e.way = *way
+	e.command, e.request = cmd, req
 	e.draws.stamp = cmd.Counts
 	c := e.newCall(dst)
 	e.beginBudget()
@@ -151,8 +152,8 @@ func (e *Executor) Execute(way Way, dst []byte, cmd *request.Command, req *Reque
 	prices := c.Prices()
 	c.Spend(prices.Command + prices.Arg*len(c.Args))
 	switch denial := e.denial(); {
-	case denial.Reason != acl.Allowed:
-		c.Fail(denial.Reply())
+	case denial != "":
+		c.Fail(denial)
 	case way.Mode.IsDry():
 		out.Effect = e.runDry()
 	default:
@@ -168,7 +169,11 @@ func (e *Executor) Execute(way Way, dst []byte, cmd *request.Command, req *Reque
 	if e.Publisher.counter != nil {
 		e.endCounting()
 	}
-	e.conclude(&out, len(dst))
+	if e.Budget.Overdrawn() {
+		e.concludeOverdrawn(&out, len(dst))
+	}
+	out.MustRetry = c.MustRetry
+	out.Reply = c.Out
 	return out
 }
 
@@ -197,14 +202,25 @@ func (e *Executor) newCall(dst []byte) *command.Call {
 	return c
 }
 
-// denial checks the rights for the present command. A transaction checks those for its commands when it runs them.
-func (e *Executor) denial() acl.Denial {
+// denial returns the error for a user who may not run the present command, or "".
+func (e *Executor) denial() string {
+	if !e.Call.Restricted && e.command.Purpose == 0 {
+		return ""
+	}
+	return e.checkRights()
+}
+
+// checkRights is the rest of denial. A transaction checks the rights for its commands when it runs them.
+func (e *Executor) checkRights() string {
 	c := &e.Call
 	d := e.command.Purpose.CheckIn(c.DB, c.User, e.request.Key, c.Budget)
-	if d.Reason != acl.Allowed || e.request.Transaction != nil {
-		return d
+	if d.Reason == acl.Allowed && e.request.Transaction == nil {
+		d = c.Deny(e.request.Spec, c.Args)
 	}
-	return c.Deny(e.request.Spec, c.Args)
+	if d.Reason == acl.Allowed {
+		return ""
+	}
+	return d.Reply()
 }
 
 // run runs the present command, which its user may run.
@@ -216,23 +232,19 @@ func (e *Executor) run() {
 	}
 }
 
-// conclude completes the outcome of the present command, whose reply begins at start.
-func (e *Executor) conclude(out *Outcome, start int) {
+// concludeOverdrawn completes the outcome of a command with an overdrawn budget, and replaces its reply from start on.
+func (e *Executor) concludeOverdrawn(out *Outcome, start int) {
 	c, b := &e.Call, &e.Budget
-	out.MustRetry = c.MustRetry
-	switch {
-	case b.Dropped():
+	c.Out = resp.AppendError(c.Out[:start], e.overdraft())
+	if b.Dropped() {
 		out.Result = Dropped
 		e.Pausing.Ruined = true
-		c.Out = resp.AppendError(c.Out[:start], e.overdraft())
-	case b.Overdrawn():
-		out.Result = Overdrawn
-		out.NeedsLog = LacksReply(b) && !lacksValue(b)
-		c.Out = resp.AppendError(c.Out[:start], e.overdraft())
-		startsAgain := e.way.Allowance.Limits() || e.way.Mode.IsDry() || e.request.Read.Applies
-		e.Overruns.record(e.request.Spec.Name, e.overdraft(), c.Logged, startsAgain)
+		return
 	}
-	out.Reply = c.Out
+	out.Result = Overdrawn
+	out.NeedsLog = LacksReply(b) && !lacksValue(b)
+	startsAgain := e.way.Allowance.Limits() || e.way.Mode.IsDry() || e.request.Read.Applies
+	e.Overruns.record(e.request.Spec.Name, e.overdraft(), c.Logged, startsAgain)
 }
 
 // End follows the commit or the rollback of a command, which may still pause. It returns the work of the command.

@@ -64,7 +64,7 @@ func (r *rig) run(t *testing.T, way Way, line string, req Request) Outcome {
 	t.Helper()
 	cmd := request.Command{Args: bytes.Fields([]byte(line))}
 	require.Empty(t, req.Admit(toys, cmd.Args, nil))
-	out := r.e.Execute(way, nil, &cmd, &req)
+	out := r.e.Execute(&way, nil, &cmd, &req)
 	if out.Result == Done {
 		r.space.ForgetChanges()
 	} else {
@@ -117,7 +117,7 @@ func TestOnlyTheFirstLogCountsAbandonedWork(t *testing.T) {
 		r.e.Plan.Guards = []Guard{func(c *command.Call, _ *Request, _ []byte) { c.Budget.Abandon("ERR abandoned") }}
 		cmd, req := request.Command{Args: [][]byte{[]byte("spin")}}, Request{}
 		require.Empty(t, req.Admit(toys, cmd.Args, nil))
-		r.e.Execute(Way{Mode: mode}, nil, &cmd, &req)
+		r.e.Execute(&Way{Mode: mode}, nil, &cmd, &req)
 		return r.e.End()
 	}
 	require.GreaterOrEqual(t, workOf(release.First, command.InLog), work.MinBudget)

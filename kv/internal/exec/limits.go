@@ -35,6 +35,12 @@ type ReplyHold struct {
 
 // CheckLimits is the [Guard] for the limits of a request.
 func CheckLimits(c *command.Call, req *Request, reply []byte) {
+	if req.IfCreated != "" || req.Read.Applies || req.Hold.Capacity.Applies() {
+		checkLimits(c, req, reply)
+	}
+}
+
+func checkLimits(c *command.Call, req *Request, reply []byte) {
 	size := len(reply)
 	switch {
 	case req.IfCreated != "" && !c.Budget.Overdrawn() && !shortage.FoundPresent(reply):

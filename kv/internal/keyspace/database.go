@@ -82,7 +82,7 @@ type vacated struct {
 // Vacate takes the content out of a database, and returns it with the size of its items.
 // The totals of the space still include it. The time does not depend on the number of keys.
 func (s *Space) Vacate(db *Database) (old *content, bytes int64) {
-	s.Record(Change{DB: db, Vacated: &vacated{*db, s.Keys, s.Expires, s.Dated, s.Bytes, s.Spillable}})
+	s.recordVacated(db)
 	s.AddEffect(uint64(db.Keys)<<8 | uint64(db.Number))
 	for _, w := range s.watchers {
 		w.Vacated()

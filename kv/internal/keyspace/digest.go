@@ -43,21 +43,23 @@ func (it Item) checksum() uint64 {
 // digestedValue returns at least the end of a string, or of the encoding of a short collection:
 // form, count, entries. It returns nothing for a long collection.
 func (it Item) digestedValue() []byte {
+	large := it.Large()
 	switch {
-	case it.Paged():
+	case it.Kind() == TypeString && large == nil:
+		return it.Flat()
+	case it.Kind() == TypeString:
 		n := it.ValueLen()
 		return it.Slice(n-maxDigested, n)
-	case it.Kind() == TypeString:
+	case large == nil && isShort(new(it.Entries())):
 		return it.Flat()
+	case large != nil && isShort(large):
+		return large.Pack(nil)
 	}
-	entries := it.Entries()
-	switch {
-	case entries.Len() > digestedEntries || entries.Bytes() > digestedBytes:
-		return nil
-	case it.Large() == nil:
-		return it.Flat()
-	}
-	return entries.Pack(nil)
+	return nil
+}
+
+func isShort(entries *seq.Seq) bool {
+	return entries.Len() <= digestedEntries && entries.Bytes() <= digestedBytes
 }
 
 // AddEntriesEffect adds a collection with at least one entry to the digest of the batch, in a time
@@ -66,14 +68,17 @@ func (it Item) digestedValue() []byte {
 func (s *Space) AddEntriesEffect(entries *seq.Seq) {
 	n := entries.Len()
 	selected, _ := bits.Mul64(s.Slot*golden, uint64(n))
-	last, other := entries.At(n-1), entries.At(int(selected))
-	s.AddEffect(Checksum(last.Key, last.Value) ^ uint64(n)<<32)
-	s.AddEffect(Checksum(other.Key, other.Value))
+	s.AddEffect(Checksum(entries.PartsAt(n-1)) ^ uint64(n)<<32)
+	s.AddEffect(Checksum(entries.PartsAt(int(selected))))
 }
 
 // Checksum returns a checksum of the ends of a key and a value.
 func Checksum(key, value []byte) uint64 {
-	return uint64(crc32.Update(crc32.Checksum(tail(key), castagnoli), castagnoli, tail(value)))
+	sum := crc32.Checksum(tail(key), castagnoli)
+	if len(value) > 0 { // the entries of lists and sets have none
+		sum = crc32.Update(sum, castagnoli, tail(value))
+	}
+	return uint64(sum)
 }
 
 func tail(b []byte) []byte { return b[max(0, len(b)-maxDigested):] }

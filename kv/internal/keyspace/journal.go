@@ -42,6 +42,24 @@ func (c *Change) Shard() shard.ID { return c.shard }
 type Journal struct {
 	list work.Chunks[Change] // the records
 
+	Summary
+
+	// Note is nil unless a history follows the commands.
+	Note func(db uint8, key []byte, act Act)
+
+	index map[uint64]int32
+
+	buried     bool       // the command has added tombstones
+	tombstones Tombstones // before that
+
+	editor     seq.Editor // has the changes inside the trees of large collections
+	generation uint64     // of the space, at the last call of Editor
+	edits      bool       // the present command has called it
+	spare      spareItems
+}
+
+// Summary has the totals of the changes in a journal.
+type Summary struct {
 	Changes       int   // including the repeated changes of a key
 	ExpiredKeys   int   // removed by an expiry in the past
 	ExpiredFields int   // of hashes, which the changes have removed or replaced
@@ -54,19 +72,8 @@ type Journal struct {
 	Renamed       int64 // the bytes of the items that have got other names
 	Acts          Act   // on any keys
 
-	// Note is nil unless a history follows the commands.
-	Note func(db uint8, key []byte, act Act)
-
 	floor, indexed int
-	index          map[uint64]int32
 	records, added int
-
-	buried     bool       // the command has added tombstones
-	tombstones Tombstones // before that
-
-	editor     seq.Editor // has the changes inside the trees of large collections
-	generation uint64     // of the space, at the last call of Editor
-	spare      spareItems
 }
 
 // Len returns the number of records.
@@ -82,6 +89,7 @@ func (j *Journal) All() iter.Seq[*Change] { return work.PileOf(&j.list).All() }
 // leaves only the sizes of the previous item valid, until [Space.RollBack].
 func (s *Space) Editor() *seq.Editor {
 	j := &s.Journal
+	j.edits = true
 	if j.generation != s.Generation {
 		j.generation = s.Generation
 		s.ShareTrees()
@@ -135,23 +143,31 @@ func (j *Journal) find(db *Database, key []byte) *Change {
 	return nil
 }
 
-// Record adds a record to the journal of the present command.
-func (s *Space) Record(c Change) {
-	j, size := &s.Journal, recordBytes
-	j.Changes++
-	c.Latest = j.Changes
-	work.PileOf(&j.list).Add(c)
-	switch n := j.Len(); {
-	case c.Vacated != nil:
-		j.floor, j.indexed, j.index, size = n, n, nil, vacatedBytes
-	case n-j.indexed > maxIndexLag:
+// RecordUndo records a change that concerns no key.
+func (s *Space) RecordUndo(undo func()) { s.addRecord(undoBytes).Undo = undo }
+
+// recordVacated records that a database is about to lose all keys together.
+func (s *Space) recordVacated(db *Database) {
+	c := s.addRecord(vacatedBytes)
+	c.DB = db
+	c.Vacated = &vacated{*db, s.Keys, s.Expires, s.Dated, s.Bytes, s.Spillable}
+	j := &s.Journal
+	j.floor, j.indexed = j.Len(), j.Len()
+	j.index = nil
+}
+
+// addRecord adds an empty record with some bytes of working memory. The caller fills it in place, because a copy shows in the cost of each write.
+func (s *Space) addRecord(size int) *Change {
+	j := &s.Journal
+	if j.Len()-j.indexed >= maxIndexLag {
 		j.completeIndex()
 	}
-	if c.Undo != nil {
-		size = undoBytes
-	}
+	j.Changes++
 	j.records += size
 	s.Budget.Keep(size)
+	c := work.PileOf(&j.list).Extend()
+	c.Latest = j.Changes
+	return c
 }
 
 func (j *Journal) completeIndex() {
@@ -165,37 +181,43 @@ func (j *Journal) completeIndex() {
 	}
 }
 
-// recordKey records a change of a key, unless the key has a record, and returns the record.
-func (s *Space) recordKey(c Change) *Change {
-	changedAt := c.removed
-	if c.Existed {
-		changedAt = c.Before.Changed()
+// recordKey records a change of a key, unless the key has a record, and returns the record. For before, see [Change.Before].
+func (s *Space) recordKey(db *Database, id shard.ID, before Item, existed bool, loss Loss) *Change {
+	removed := db.Removed[id]
+	changedAt := removed
+	if existed {
+		changedAt = before.Changed()
 	}
-	if changedAt == s.Slot { // otherwise the command cannot have changed the key before
-		if first := s.Journal.find(c.DB, c.Before.Key()); first != nil {
+	if changedAt == s.Slot && s.Journal.Changes > 0 { // otherwise the command cannot have changed the key before
+		if first := s.Journal.find(db, before.Key()); first != nil {
 			s.Journal.Changes++
 			first.Latest = s.Journal.Changes
-			s.LastChange().Loss.add(c.Loss) // keeps the losses in their order
+			s.LastChange().Loss.add(loss) // keeps the losses in their order
 			return first
 		}
 	}
-	s.Record(c)
-	return s.LastChange()
+	c := s.addRecord(recordBytes)
+	c.DB, c.shard = db, id
+	c.Before, c.Existed = before, existed
+	c.removed = removed
+	c.Loss = loss
+	return c
 }
 
 // recordPut records that an item has replaced old. fresh bounds the new bytes of a tree, which
 // shares the others with earlier trees.
 func (s *Space) recordPut(db *Database, id shard.ID, it, old Item, existed bool, fresh int) {
-	c := Change{DB: db, Before: it, Existed: existed, shard: id, removed: db.Removed[id], Loss: lossOfPut(old, it, existed)}
+	before := it
 	if existed {
-		c.Before = old
+		before = old
 	}
-	record := s.recordKey(c)
+	length := it.Length()
+	record := s.recordKey(db, id, before, existed, lossOfPut(old, length, existed))
 	record.Gone = false
 	if !record.Existed {
 		record.Before = it
 	}
-	added := itemBytes + it.Length()
+	added := itemBytes + length
 	if it.IsLarge() && !s.mayHaveLoaded(old, it) {
 		added = min(added, max(record.added, itemBytes+len(it.Key()))+fresh)
 	}
@@ -209,7 +231,7 @@ func (s *Space) mayHaveLoaded(old, it Item) bool {
 
 // recordRemove records the removal of an item.
 func (s *Space) recordRemove(db *Database, id shard.ID, old Item) {
-	record := s.recordKey(Change{DB: db, Before: old, Existed: true, shard: id, removed: db.Removed[id], Loss: Loss{1, old.Size()}})
+	record := s.recordKey(db, id, old, true, Loss{1, old.Size()})
 	record.Gone = true
 	if record.Existed {
 		s.setAdded(record, 0)
@@ -264,31 +286,26 @@ func (s *Space) ForgetChanges() {
 	j := &s.Journal
 	s.Budget.Keep(-j.records - j.added)
 	work.PileOf(&j.list).Clear()
+	j.Summary = Summary{}
+	if j.edits {
+		s.endEdits()
+	}
+	j.index = nil
+	if j.buried {
+		j.buried, j.tombstones = false, Tombstones{}
+	}
+}
+
+// endEdits ends the turn of the editor.
+func (s *Space) endEdits() {
+	j := &s.Journal
+	j.edits = false
 	if len(s.watchers) == 0 { // nobody else keeps entries beyond a command
 		j.editor.Recycle()
 		j.spare.recycle()
 	} else {
 		j.editor.Commit()
 		j.spare.forget()
-	}
-	j.Changes = 0
-	j.ExpiredKeys = 0
-	j.ExpiredFields = 0
-	j.Taken = 0
-	j.Acts = 0
-	j.LostRange = false
-	j.Trimmed = false
-	j.Unlisted = 0
-	j.Named = 0
-	j.Gained = 0
-	j.Renamed = 0
-	j.records = 0
-	j.added = 0
-	j.floor = 0
-	j.indexed = 0
-	j.index = nil
-	if j.buried {
-		j.buried, j.tombstones = false, Tombstones{}
 	}
 }
 
@@ -303,13 +320,13 @@ type Loss struct{ Keys, Bytes int64 }
 
 func (l *Loss) add(more Loss) { l.Keys, l.Bytes = l.Keys+more.Keys, l.Bytes+more.Bytes }
 
-// lossOfPut returns the loss from a new version of a key. A small shrinkage is none, because
+// lossOfPut returns the loss from a new version of a key with some length. A small shrinkage is none, because
 // a queue that its workers empty has lost nothing.
-func lossOfPut(old, it Item, existed bool) Loss {
+func lossOfPut(old Item, length int, existed bool) Loss {
 	if !existed {
-		return Loss{Keys: -1, Bytes: -it.Size()}
+		return Loss{Keys: -1, Bytes: -int64(length + EntryOverhead)}
 	}
-	if bytes := old.Size() - it.Size(); bytes < 0 || bytes >= FewBytes {
+	if bytes := int64(old.Length() - length); bytes < 0 || bytes >= FewBytes {
 		return Loss{Bytes: bytes}
 	}
 	return Loss{}

@@ -14,7 +14,8 @@ func TestTheJournalFindsRecordsThatWaitForTheIndex(t *testing.T) {
 	key := func(i int) []byte { return fmt.Append(nil, i) }
 	for _, period := range []int{1, maxUnindexed + 1, maxIndexLag + 100} {
 		for i := range 2*period + maxUnindexed {
-			s.Record(Change{DB: db, Before: NewItemOf(TypeString, key(i), 0, 0)})
+			c := s.addRecord(recordBytes)
+			c.DB, c.Before = db, NewItemOf(TypeString, key(i), 0, 0)
 			require.LessOrEqual(t, s.Journal.Len()-s.Journal.indexed, maxIndexLag)
 			if (i+1)%period == 0 {
 				require.Same(t, s.Journal.At(i), s.Journal.find(db, key(i)))

@@ -52,7 +52,7 @@ func (d *ShardData) get(key []byte) (Item, bool) {
 
 // findForChange is find with a short cut for a key that probably exists.
 func (d *ShardData) findForChange(key []byte) (n *node, index int, found bool) {
-	if len(d.tags) > 0 && !d.ascending {
+	if len(d.tags) >= minCompared && !d.ascending {
 		if n, index, found := d.locate(key); found {
 			return n, index, true
 		}
@@ -118,8 +118,6 @@ type Finder struct {
 	open     []int32 // indexes of the unfinished searches
 	tagged   []int32 // memory for those that follow tags
 	sum      int     // keeps the compiler from removing the loads
-	// ascending means that most keys of the last run were after all keys of their shards.
-	ascending bool
 }
 
 // search is the way to one key.
@@ -135,7 +133,9 @@ type search struct {
 
 // Add notes a key, with the entry of its shard in a database.
 func (f *Finder) Add(shard **ShardData, key []byte) {
-	f.searches = append(f.searches, search{key: key, shard: shard})
+	f.searches = append(f.searches, search{})
+	s := &f.searches[len(f.searches)-1]
+	s.key, s.shard = key, shard
 }
 
 // Len returns the number of noted keys.
@@ -150,13 +150,17 @@ func (f *Finder) Forget() {
 // Run appends the places of the noted keys to dst, in their order, and forgets the keys.
 func (f *Finder) Run(dst []Place) []Place {
 	first, open := len(dst), f.open[:0]
-	for i := range f.searches {
-		dst = append(dst, Place{Shard: *f.searches[i].shard})
-	}
+	dst = append(dst, make([]Place, len(f.searches))...)
 	places := dst[first:]
+	for i := range places {
+		places[i].Shard = *f.searches[i].shard
+	}
 	for i := range places {
 		if d := places[i].Shard; d != nil && d.tree().Root != nil {
 			f.searches[i].node, open = d.tree().Root, append(open, int32(i))
+			if !f.OnlyReads {
+				f.sum += int(d.Generation) // a change also needs the second cache line of its shard
+			}
 		}
 	}
 	f.open = open
@@ -165,28 +169,21 @@ func (f *Finder) Run(dst []Place) []Place {
 	}
 	open = f.searchTags(places, open)
 	for len(open) > 0 {
-		f.sum += loadMiddles(f.searches, open, f.ascending)
+		f.sum += loadMiddles(f.searches, places, open)
 		open = step(f.searches, places, open)
 	}
 	f.sum += loadValues(places)
-	last := 0
-	for i := range places {
-		if p := &places[i]; !p.Found && !p.byTags && p.above == (Item{}) {
-			last++
-		}
-	}
-	f.ascending = 4*last > 3*len(places)
 	f.Forget()
 	return dst
 }
 
 func (s *search) enter() { s.items, s.low, s.high = s.node.Items, 0, len(s.node.Items) }
 
-// loadMiddles chooses and loads the items that the next step compares.
-func loadMiddles(searches []search, open []int32, ascending bool) (sum int) {
+// loadMiddles loads the items that the next step compares. It chooses them as [ShardData.find] will.
+func loadMiddles(searches []search, places []Place, open []int32) (sum int) {
 	for _, i := range open {
 		if s := &searches[i]; s.low < s.high {
-			s.middle = probe(s.low, s.high, len(s.items), ascending)
+			s.middle = probe(s.low, s.high, len(s.items), places[i].Shard.ascending)
 			sum += int(s.items[s.middle].Kind())
 		}
 	}

@@ -25,8 +25,10 @@ func TestSearchesAgreeWithTheLibrary(t *testing.T) {
 
 	var f Finder
 	for i := 0; i < 81_000; i += 1 + i/600*2 {
-		f.ascending = i%3 == 0
-		for k := range shards {
+		for k, d := range shards {
+			if d != nil {
+				d.ascending = i%3 == 0
+			}
 			f.Add(&shards[k], key(i))
 		}
 		places := f.Run(make([]Place, 1))[1:]

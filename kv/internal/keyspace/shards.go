@@ -97,6 +97,9 @@ func (s *Space) NewShard() *ShardData {
 // clone, which copies only changed nodes.
 func (s *Space) Mutable(db *Database, id shard.ID) *ShardData {
 	d := db.Shards[id]
+	if d != nil && d.Generation == s.Generation {
+		return d
+	}
 	if d == nil {
 		db.Allocate()
 		d = s.NewShard()
@@ -174,16 +177,17 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 	if !existed {
 		s.CountIn(db, id, 1, 0)
 	}
-	if existed && old.Expiry() != 0 {
+	before, after := old.Expiry(), it.Expiry()
+	if before != 0 {
 		s.Count(db, 0, -1)
 	}
-	if it.Expiry() != 0 {
+	if after != 0 {
 		s.Count(db, 0, 1)
-		s.Due = min(s.Due, it.Expiry())
+		s.Due = min(s.Due, after)
 	}
 	if old.HasDates() || it.HasDates() {
 		s.replaceDates(db, id, d, old, it)
-	} else if old.Expiry() != it.Expiry() {
+	} else if before != after {
 		db.Index(id, d)
 	}
 	return old, existed
@@ -192,10 +196,11 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 // put stores an item and returns the previous item of its key.
 func (d *ShardData) put(it Item) (old Item, replaced bool) {
 	old, replaced = d.SetItem(it)
-	if old.Expiry() != 0 && old.Expiry() != it.Expiry() {
+	before, after := old.Expiry(), it.Expiry()
+	if before != 0 && before != after {
 		d.Deadlines.Delete(old.Deadline())
 	}
-	if it.Expiry() != 0 {
+	if after != 0 {
 		// This also replaces an equal deadline, which would keep the memory of
 		// the old item.
 		d.Deadlines.ReplaceOrInsert(it.Deadline())

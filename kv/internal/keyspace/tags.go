@@ -23,6 +23,8 @@ const (
 	maxTagged = 2*itemDegree - 2
 	// retagAt is the number of keys at which a shrinking shard gets its tags back. The gap to maxTagged makes that rare.
 	retagAt = maxTagged * 3 / 4
+	// minCompared is the number of keys from which a look-up by tags is faster than the comparison with each key.
+	minCompared = 2
 	// maxCandidates bounds the comparisons before a binary search takes over. A client can choose keys with equal tags.
 	maxCandidates = 4
 )
@@ -40,7 +42,7 @@ func (t tags) next(tag byte, from int) int {
 
 // locate is [ShardData.find] without the place for an insertion: node and index are valid only for an existing key.
 func (d *ShardData) locate(key []byte) (n *node, index int, found bool) {
-	if len(d.tags) == 0 {
+	if len(d.tags) < minCompared {
 		return d.find(key)
 	}
 	n, index = d.tree().Root, -1

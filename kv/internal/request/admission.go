@@ -85,14 +85,14 @@ func (a *Admission) route(key []byte) (refusal string) {
 // Admit makes the checks on which the execution relies, into the zero a. Each replica repeats
 // them when it executes the command. The refusal is empty for a valid command. Otherwise a is zero.
 func (a *Admission) Admit(table *Table, args [][]byte, pace *Pacer) (refusal string) {
-	r, refusal := table.Resolve(args)
+	_, spec, refusal := table.resolve(args)
 	if refusal != "" {
 		return refusal
 	}
-	if a.AtFirst && !command.Fits(command.AsAtFirst(r.Spec, args), len(args)) {
-		return command.WrongArguments(r.Spec.Name)
+	if a.AtFirst && !command.Fits(command.AsAtFirst(spec, args), len(args)) {
+		return command.WrongArguments(spec.Name)
 	}
-	return a.AdmitAs(table, r.Spec, args, pace)
+	return a.AdmitAs(table, spec, args, pace)
 }
 
 // AdmitAs is Admit for a resolved command. It checks the keys, and each command of a transaction.

@@ -126,25 +126,30 @@ type Resolved struct {
 // Resolve finds a command and checks the number of its arguments. The refusal is empty,
 // or the error in the words of Redis 7.0.
 func (t *Table) Resolve(args [][]byte) (r Resolved, refusal string) {
+	r.Args = args
+	r.Named, r.Spec, refusal = t.resolve(args)
+	return r, refusal
+}
+
+// resolve returns the entries of a [Resolved].
+func (t *Table) resolve(args [][]byte) (named, spec *command.Spec, refusal string) {
 	if len(args) == 0 {
-		return r, command.ErrSyntax
+		return nil, nil, command.ErrSyntax
 	}
 	named, ok := t.Lookup(args[0])
-	r = Resolved{Args: args, Named: named}
 	if !ok {
-		return r, unknownCommand(args)
+		return nil, nil, unknownCommand(args)
 	}
-	switch spec := command.Of(named, args); {
+	spec = command.Of(named, args)
+	switch {
 	case !command.Fits(named, len(args)):
-		return r, command.WrongArguments(named.Name)
+		return named, nil, command.WrongArguments(named.Name)
 	case len(spec.Subcommands) > 0 && len(args) > 1:
-		return r, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", command.Cut(args[1], 128), strings.ToUpper(named.Name))
+		return named, nil, fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", command.Cut(args[1], 128), strings.ToUpper(named.Name))
 	case !command.Fits(spec, len(args)):
-		return r, command.WrongArguments(named.Name + "|" + spec.Name)
-	default:
-		r.Spec = spec
-		return r, ""
+		return named, nil, command.WrongArguments(named.Name + "|" + spec.Name)
 	}
+	return named, spec, ""
 }
 
 // unknownCommand returns the error of Redis, including the space at the end.

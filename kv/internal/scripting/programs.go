@@ -9,7 +9,6 @@ import (
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
-	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/work"
 )
@@ -28,7 +27,7 @@ func changePrograms(c *command.Call, edit func(*program.Edit) error) bool {
 		c.Fail(err.Error())
 		return false
 	}
-	c.Space.Record(keyspace.Change{Undo: func() { *s.Programs = before }})
+	c.Space.RecordUndo(func() { *s.Programs = before })
 	*s.Programs = e.Result()
 	c.Space.AddEffect(uint64(s.programs().Weight()))
 	return true

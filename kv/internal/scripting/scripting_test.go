@@ -88,7 +88,7 @@ func (r *rig) run(mode command.Mode, words ...string) exec.Outcome {
 		cmd.Args = append(cmd.Args, []byte(word))
 	}
 	require.Empty(r.t, req.Admit(toys, cmd.Args, nil))
-	out := r.executor.Execute(exec.Way{Mode: mode}, nil, &cmd, &req)
+	out := r.executor.Execute(&exec.Way{Mode: mode}, nil, &cmd, &req)
 	if out.Result == exec.Done {
 		r.space.ForgetChanges()
 	} else {

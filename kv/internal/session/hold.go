@@ -68,16 +68,21 @@ func (t *Table) CapacityFor(op Operation, share int64) Capacity {
 	return c
 }
 
+// Applies reports whether the session holds any replies.
+func (c *Capacity) Applies() bool { return c.holds }
+
 // Holds reports whether a reply of some size is to be held, and has space.
-func (c Capacity) Holds(size int) bool { return c.wants(size) && !c.full[sizeClassOf(size)] }
+func (c *Capacity) Holds(size int) bool { return c.wants(size) && !c.full[sizeClassOf(size)] }
 
 // Lacks reports whether a reply of some size is to be held, but has no space now.
-func (c Capacity) Lacks(size int) bool { return c.wants(size) && c.full[sizeClassOf(size)] }
+func (c *Capacity) Lacks(size int) bool { return c.wants(size) && c.full[sizeClassOf(size)] }
 
 // Exceeds reports whether a reply of some size is to be held, but is too large for that at any time.
-func (c Capacity) Exceeds(size int) bool { return c.holds && size > MaxPoppedReply }
+func (c *Capacity) Exceeds(size int) bool { return c.holds && size > MaxPoppedReply }
 
-func (c Capacity) wants(size int) bool { return c.holds && size > SmallReply && size <= MaxPoppedReply }
+func (c *Capacity) wants(size int) bool {
+	return c.holds && size > SmallReply && size <= MaxPoppedReply
+}
 
 // HeldBytes returns the size of the held replies.
 func (t *Table) HeldBytes() int64 { return t.usage.held[0] + t.usage.held[1] + t.usage.held[2] }

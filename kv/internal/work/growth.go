@@ -2,6 +2,7 @@ package work
 
 import (
 	"iter"
+	"slices"
 
 	"diskv/internal/data/piece"
 )
@@ -95,7 +96,10 @@ const (
 )
 
 // Add appends an element.
-func (p *Pile[T]) Add(v T) {
+func (p *Pile[T]) Add(v T) { *p.Extend() = v }
+
+// Extend appends a zero element, and returns it. The pointer is valid until the next element.
+func (p *Pile[T]) Extend() *T {
 	switch n := len(*p); {
 	case n == 0:
 		*p = append(*p, nil)
@@ -106,7 +110,9 @@ func (p *Pile[T]) Add(v T) {
 		*p = append(*p, make([]T, 0, chunkLength))
 	}
 	last := &(*p)[len(*p)-1]
-	*last = append(*last, v)
+	n := len(*last)
+	*last = slices.Grow(*last, 1)[:n+1] // unused capacity is zero
+	return &(*last)[n]
 }
 
 // Len returns the number of elements.

@@ -35,7 +35,7 @@ var listCommands = command.Group("list", []command.Entry{
 		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"), Idle: command.InAnyForm,
 		Syntax: "@source @destination %timeout",
 		Since:  "2.2.0", Complexity: "O(log(N))", Summary: "Wait for a list, and move its last element to the head of another"},
-	{Name: "lindex", Arity: 3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lindex, Reply: command.OneValue,
+	{Name: "lindex", Arity: 3, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: lindex, Reply: command.OneValue,
 		Syntax: "@key #index", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Return the element at an index"},
 	{Name: "linsert", Arity: 5, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW insert"), Run: linsert, Echo: command.AsGiven,
 		Syntax: "@key (BEFORE|AFTER) pivot element", Since: "2.2.0", Complexity: "O(M) for M visited elements.", Summary: "Add an element next to another one"},
@@ -54,17 +54,17 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "lpos", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lpos, Reply: command.ManyValues,
 		Syntax: "@key element [RANK:#rank] [COUNT:#num-matches] [MAXLEN:#len]",
 		Since:  "6.0.6", Complexity: "O(M) for M visited elements.", Summary: "Find the indexes of an element"},
-	{Name: "lpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW insert"),
+	{Name: "lpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly, Keys: command.OneKey("RW insert"),
 		Run: pushList(atHead, true), Elements: keyspace.TypeList, Echo: command.AsGiven,
 		Syntax: "@key element...", Since: "1.0.0", Complexity: "O(log(N)+M) for M new elements.", Summary: "Add elements at the head"},
-	{Name: "lpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"),
+	{Name: "lpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"),
 		Run: pushList(atHead, false), Echo: command.AsGiven,
 		Syntax: "@key element...", Since: "2.2.0", Complexity: "That of LPUSH.", Summary: "Add elements at the head of an existing list"},
 	{Name: "lrange", Arity: 4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lrange, Reply: command.ManyValues,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N)+M) for M returned elements.", Summary: "Return the elements between two indexes"},
 	{Name: "lrem", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: lrem, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #count element", Since: "1.0.0", Complexity: "O(M) for M visited elements.", Summary: "Remove occurrences of an element"},
-	{Name: "lset", Arity: 4, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: lset, Echo: command.AsGiven,
+	{Name: "lset", Arity: 4, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.OneKey("RW update"), Run: lset, Echo: command.AsGiven,
 		Syntax: "@key #index element", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Replace the element at an index"},
 	{Name: "ltrim", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: ltrim, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Keep only the elements between two indexes"},
@@ -74,10 +74,10 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Move the last element of a list to the head of another"},
-	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW insert"),
+	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly, Keys: command.OneKey("RW insert"),
 		Run: pushList(atTail, true), Elements: keyspace.TypeList, Echo: command.AsGiven,
 		Syntax: "@key element...", Since: "1.0.0", Complexity: "That of LPUSH.", Summary: "Add elements at the tail"},
-	{Name: "rpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast, Keys: command.OneKey("RW insert"),
+	{Name: "rpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"),
 		Run: pushList(atTail, false), Echo: command.AsGiven,
 		Syntax: "@key element...", Since: "2.2.0", Complexity: "That of LPUSH.", Summary: "Add elements at the tail of an existing list"},
 })
@@ -92,8 +92,8 @@ const atHead, atTail = false, true
 // to the log format.
 const manyElements = 32
 
-// open returns the draft of a list.
-func open(c *command.Call, key []byte) list { return list{draft.Open(c, key, keyspace.TypeList)} }
+// open makes the zero l the draft of a key.
+func (l *list) open(c *command.Call, key []byte) { l.Open(c, key, keyspace.TypeList) }
 
 // push adds the elements one after another at an end.
 func (l *list) push(tail bool, elements ...[]byte) (event string) {
@@ -115,9 +115,9 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 		out.Finish()
 		return event
 	}
-	entries := slices.Grow(make([]seq.Entry, 0, 1), len(elements)) // one element needs no allocation
-	for i := range elements {
-		entries = append(entries, seq.Entry{Key: element(i)})
+	entries := slices.Grow(make([]seq.Entry, 0, 1), len(elements))[:len(elements)] // one element needs no allocation
+	for i := range entries {
+		entries[i].Key = element(i)
 	}
 	l.Splice(at, at, entries...)
 	return event
@@ -179,10 +179,8 @@ func (l *list) index(i int64) (index int, exists bool) {
 // pushList returns a command such as LPUSH key element ...
 func pushList(tail, create bool) func(*command.Call) {
 	return func(c *command.Call) {
-		if c.Checking() {
-			return
-		}
-		l := open(c, c.Args[1])
+		var l list
+		l.open(c, c.Args[1])
 		if create || l.Existed {
 			l.InPlace()
 			c.Note(l.Key, pushAt(tail))
@@ -203,7 +201,9 @@ func popList(tail bool) func(*command.Call) {
 		if !ok || c.Checking() {
 			return
 		}
-		if l := open(c, c.Args[1]); l.Existed {
+		var l list
+		l.open(c, c.Args[1])
+		if l.Existed {
 			l.take(tail, count, len(c.Args) > 2)
 		} else {
 			c.Null()
@@ -281,7 +281,8 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 	case bytes.Equal(c.Args[1], c.Args[2]):
 		from.Save(from.push(toTail, element), popped)
 	default:
-		to := open(c, c.Args[2])
+		var to list
+		to.open(c, c.Args[2])
 		to.InPlace()
 		c.Note(to.Key, pushAt(toTail))
 		to.Save(to.push(toTail, element))
@@ -291,10 +292,9 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 
 // lindex implements LINDEX key index.
 func lindex(c *command.Call) {
-	if c.Checking() {
-		return
-	}
-	if l := open(c, c.Args[1]); !l.Existed {
+	var l list
+	l.open(c, c.Args[1])
+	if !l.Existed {
 		c.Null()
 	} else if n, ok := c.Integer(2); ok {
 		if i, exists := l.index(n); exists {
@@ -307,10 +307,9 @@ func lindex(c *command.Call) {
 
 // lset implements LSET key index element.
 func lset(c *command.Call) {
-	if c.Checking() {
-		return
-	}
-	if l := open(c, c.Args[1]); !l.Existed {
+	var l list
+	l.open(c, c.Args[1])
+	if !l.Existed {
 		c.Fail(command.ErrNoSuchKey)
 	} else if n, ok := c.Integer(2); ok {
 		if i, exists := l.index(n); exists {
@@ -334,7 +333,7 @@ func listRange(c *command.Call) (l list, from, to int, ok bool) {
 	if !ok || c.Checking() {
 		return list{}, 0, 0, false
 	}
-	l = open(c, c.Args[1])
+	l.open(c, c.Args[1])
 	from, to = value.IndexRange(start, stop, l.Len())
 	return l, from, to, true
 }
@@ -373,7 +372,8 @@ func linsert(c *command.Call) {
 	if !ok || c.Checking() {
 		return
 	}
-	l := open(c, c.Args[1])
+	var l list
+	l.open(c, c.Args[1])
 	for i, e := range l.Forward(0, l.Len()) {
 		if l.matches(e, c.Args[3]) {
 			if after {
@@ -431,7 +431,8 @@ func lpos(c *command.Call) {
 	if !p.OK() || c.Checking() {
 		return
 	}
-	l := open(c, c.Args[1])
+	var l list
+	l.open(c, c.Args[1])
 	if span == 0 || span > int64(l.Len()) {
 		span = int64(l.Len())
 	}
@@ -452,7 +453,8 @@ func lrem(c *command.Call) {
 	if !ok || c.Checking() {
 		return
 	}
-	l := open(c, c.Args[1])
+	var l list
+	l.open(c, c.Args[1])
 	indexes := l.find(c.Args[3], count < 0, l.Len(), 0, uint64(max(count, -count)))
 	if count < 0 {
 		slices.Reverse(indexes)

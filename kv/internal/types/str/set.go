@@ -31,8 +31,8 @@ func (o *setOptions) allow(c *command.Call, old keyspace.Item, found bool) bool 
 
 // set implements SET key value [NX | XX | condition] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
 func set(c *command.Call) {
-	o, ok := parseSetOptions(c, 3, false)
-	if !ok {
+	var o setOptions
+	if !o.parse(c, 3, false) {
 		return
 	}
 	at, ok := timeOf(c, "set", o.unit, o.given)
@@ -75,10 +75,10 @@ func set(c *command.Call) {
 	}
 }
 
-// parseSetOptions parses the options of SET or GETEX, starting at argument from. If
+// parse reads the options of SET or GETEX, starting at argument from. If
 // they are wrong, it fails the call and returns false. It does not parse the
 // time yet.
-func parseSetOptions(c *command.Call, from int, getex bool) (o setOptions, ok bool) {
+func (o *setOptions) parse(c *command.Call, from int, getex bool) (ok bool) {
 	p := value.OptionsFrom(c, from)
 	for p.More() {
 		switch unit := timeUnit(p.Peek()); {
@@ -103,7 +103,7 @@ func parseSetOptions(c *command.Call, from int, getex bool) (o setOptions, ok bo
 			p.Fail(command.ErrSyntax)
 		}
 	}
-	return o, p.OK()
+	return p.OK()
 }
 
 // timeUnit returns a word in upper case if it names the unit of an expiry.
@@ -206,7 +206,8 @@ func getDel(c *command.Call) {
 // getEX implements GETEX key [EX n | PX n | EXAT n | PXAT n | PERSIST]. At feature
 // level 0.1, a wrong time is an error only if the key exists.
 func getEX(c *command.Call) {
-	o, ok := parseSetOptions(c, 2, true)
+	var o setOptions
+	ok := o.parse(c, 2, true)
 	if !ok || c.Checking() {
 		return
 	}
@@ -261,7 +262,8 @@ func msetEX(c *command.Call) {
 		c.Fail(refusal)
 		return
 	}
-	o, ok := parseSetOptions(c, last+2, false)
+	var o setOptions
+	ok := o.parse(c, last+2, false)
 	if !ok {
 		return
 	}
