@@ -25,11 +25,12 @@ type broker struct {
 	turns     resume.Turns
 	limit     int64 // of its memory
 	store     *kv.Store
-	last      resume.ID                 // of the log
-	followers []*link                   // with subscriptions
-	seen      map[string]int            // the highest number of each stream
-	published map[string]int            // by its own clients, on each channel
-	arrival   map[*broker]time.Duration // of its last command at each other broker
+	last      resume.ID                   // of the log
+	followers []*link                     // with subscriptions
+	seen      map[string]int              // the highest number of each stream
+	published map[string]int              // by its own clients, on each channel
+	arrival   map[*broker]time.Duration   // of its last command at each other broker
+	unread    map[*broker][]func(*broker) // its commands that wait in the socket of a paused one
 }
 
 // subscriptions is the part of a link for pub/sub.
@@ -48,7 +49,8 @@ func (s *sidecar) brokerOf(n *node) *broker {
 	}
 	b = &broker{
 		s: s, at: n, process: n.process, ring: resume.NewRing(resume.NewProcess(s.dice.Uint64())), limit: 1 << 20,
-		seen: map[string]int{}, published: map[string]int{}, arrival: map[*broker]time.Duration{},
+		seen: map[string]int{}, published: map[string]int{},
+		arrival: map[*broker]time.Duration{}, unread: map[*broker][]func(*broker){},
 	}
 	if s.dice.chance(0.15) {
 		b.limit = 1 << 10
@@ -180,12 +182,32 @@ func (b *broker) relay(arrive func(*broker)) {
 		if other == nil || other == b || b.s.losesCommand() {
 			continue
 		}
-		b.arrival[other] = max(b.arrival[other]+1, max(w.now, n.paused)+w.net.clientDelay())
+		b.arrival[other] = max(b.arrival[other]+1, w.now+w.net.clientDelay())
 		w.after(b.arrival[other]-w.now, func() {
-			if n.runs() && n.process == other.process {
-				arrive(other)
+			b.unread[other] = append(b.unread[other], arrive)
+			if len(b.unread[other]) == 1 {
+				b.handOver(other)
 			}
 		})
+	}
+}
+
+// handOver lets another broker execute the commands that have reached it, as soon as its process is not paused. It polls, because
+// a pause may end early. The delay mixes the commands of several senders.
+func (b *broker) handOver(other *broker) {
+	w, n := b.s.w, other.at
+	alive := n.runs() && n.process == other.process
+	if alive && n.paused > w.now {
+		w.after(min(n.paused-w.now, maxNap)+w.net.clientDelay(), func() { b.handOver(other) })
+		return
+	}
+	commands := b.unread[other]
+	delete(b.unread, other)
+	if !alive {
+		return
+	}
+	for _, arrive := range commands {
+		arrive(other)
 	}
 }
 
