@@ -39,6 +39,7 @@ type sidecar struct {
 	numbered  map[string]int64
 	reclaimed bool // one has
 
+	awaited    *receipts // the message whose answer the proxy waits for; nil: none
 	impatience *impatience
 	brokers    map[*node]*broker // of the last process; nil: the run has no pub/sub
 	gaps       int64             // that the proxy had counted before the present event
@@ -189,18 +190,32 @@ func (s *sidecar) checkLinks(n *node) {
 	})
 }
 
-// sendReceipts takes the proxy's receipts to their member. They may arrive late.
+// answerTimeout is the time for which diskvd proxy awaits the answer to its receipts.
+const answerTimeout = 3 * time.Second
+
+// sendReceipts takes the proxy's receipts to their member. Like diskvd proxy, it awaits one message at a time, because repetitions would
+// otherwise fill the log of a slow group. A message may arrive late, and behind later ones if its connection has failed.
 func (s *sidecar) sendReceipts() {
+	if s.awaited != nil {
+		return
+	}
 	m, due := s.core.TakeReceipts()
 	i := slices.IndexFunc(s.w.nodes, func(n *node) bool { return addressOf(n) == m.Address })
 	if !due || i < 0 {
 		return
 	}
 	n, sent := s.w.nodes[i], &receipts{s, m}
+	s.awaited = sent
+	s.w.after(answerTimeout, sent.endWait)
+	if cut := !s.w.calm && s.dice.chance(s.harm); cut {
+		sent.endWait()
+	}
 	s.w.after(s.dice.between(0, s.dice.between(0, s.w.load.timeout)), func() {
-		if n.runs() {
-			n.put(func(r *replica.Replica) { sent.submit(n, r) })
+		if !n.runs() {
+			sent.endWait()
+			return
 		}
+		n.put(func(r *replica.Replica) { sent.submit(n, r) })
 	})
 }
 
@@ -210,8 +225,16 @@ type receipts struct {
 	proxy.Receipts
 }
 
+// endWait lets the proxy send its next message, unless it has already stopped waiting for this one.
+func (m *receipts) endWait() {
+	if m.s.awaited == m {
+		m.s.awaited = nil
+	}
+}
+
 func (m *receipts) submit(n *node, r *replica.Replica) {
 	if !r.Serves() || !r.Numbers() {
+		m.endWait()
 		return
 	}
 	effective := n.machine().store.EffectiveReceipts(string(m.Args[1]), m.Args[2])
@@ -227,10 +250,12 @@ func (m *receipts) submit(n *node, r *replica.Replica) {
 // Finish takes the outcome of the receipts.
 func (m *receipts) Finish(r replica.Reply) {
 	if r.Outcome != replica.Done || len(r.Data) == 0 {
+		m.endWait()
 		return
 	}
 	s, reply := m.s, must(parseReply(bytes.Clone(r.Data)))
 	s.w.after(s.w.net.clientDelay(), func() {
+		m.endWait()
 		s.do(func() { s.core.Receipted(m.Receipts, reply) })
 	})
 }
