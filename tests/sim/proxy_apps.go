@@ -239,17 +239,22 @@ func (s *sidecar) runWorker() {
 	s.w.after(s.dice.around(3*s.w.load.think), a.leave)
 }
 
-// runPoller takes jobs with LPOP. It awaits each reply, so it may lose no job, even if the proxy gives up.
+// runPoller takes jobs with pipelines of LPOP, in which each pop has its own session. It awaits each reply, so it may lose no job,
+// even if the proxy gives up.
 func (s *sidecar) runPoller() {
 	a := s.connect()
 	a.successor = s.runPoller
 	var next func()
 	next = func() {
-		a.send(a.add(nil, "LPOP "+proxiedQueue, func(reply resp.Value) {
-			if reply.Kind == resp.KindBulk {
-				s.deliver(reply)
-			}
-		}), next)
+		var pipeline []byte
+		for range 1 + s.dice.IntN(3) {
+			pipeline = a.add(pipeline, "LPOP "+proxiedQueue, func(reply resp.Value) {
+				if reply.Kind == resp.KindBulk {
+					s.deliver(reply)
+				}
+			})
+		}
+		a.send(pipeline, next)
 	}
 	a.send(a.add(nil, "HELLO 3", ignore), next)
 }
