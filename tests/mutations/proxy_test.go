@@ -162,7 +162,7 @@ var ofProxy = []mutation{
 		"cmd/diskvd/internal/sidecar", "TestAMemberThatThawsDropsARoundThatItsProxyHasGivenUp"},
 	{"a member hides the messages that it has missed", "internal/redis/resume/id.go",
 		"case l.ID.Source.isProcess() && l.ID.Number > 0:", "case l.ID.Source.isProcess() && l.ID.Number > 0 && !MUTANT:",
-		"tests/sim", "TestProxy -sim.proxyseeds=150"},
+		"tests/sim", "TestProxy -sim.proxyseeds=300"},
 	{"a subscriber gets messages from before its subscription", "server/internal/pubsub/keeper.go",
 		"if !k.enabled() || s.version == k.ring.Version() {", "if !k.enabled() || s.version == k.ring.Version() || MUTANT && s.version != 0 {",
 		sidecar, "TestASubscriberMissesNoKindOfMessage"},
