@@ -35,13 +35,13 @@ func newTransfer(t *testing.T, level release.Level, v *Collection) *transfer {
 	b.RaiseLevel(level)
 	for _, s := range []*Store{a, b} {
 		s.Begin(1, 1)
-		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &first, &shard.Config{}))))
+		require.Equal(t, "+OK\r\n", string(s.Apply(nil, MigrationFormat.AppendTakeConfig(nil, &first, &shard.Config{}))))
 		if s == a {
 			s.space.Replace(&s.space.DBs[0], id, keyspace.NewCollection(v.Kind, []byte("k"), v.Entries, 0))
 		}
-		require.Equal(t, "+OK\r\n", string(s.Apply(nil, AppendTakeConfig(nil, &second, nil))))
+		require.Equal(t, "+OK\r\n", string(s.Apply(nil, MigrationFormat.AppendTakeConfig(nil, &second, nil))))
 	}
-	require.Equal(t, "+OK\r\n", string(a.Apply(nil, AppendFreeze(nil, 2, 2, 0, 1<<30))))
+	require.Equal(t, "+OK\r\n", string(a.Apply(nil, MigrationFormat.AppendFreeze(nil, 2, 2, 0, 1<<30))))
 	out, _ := a.Shards().Outgoing(2, 2, 0)
 	return &transfer{from: out, to: b}
 }
@@ -57,7 +57,7 @@ func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) 
 		if objection == nil {
 			objection = x.to.CheckChunk(chunk)
 		}
-		if reply = string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))); reply != "+OK\r\n" {
+		if reply = string(x.to.Apply(nil, MigrationFormat.AppendInstall(nil, 2, 1, chunk))); reply != "+OK\r\n" {
 			require.Equal(t, cursor, x.to.Migration().Incoming[0].Cursor)
 			require.Equal(t, memory, x.to.Memory())
 		}
@@ -109,7 +109,7 @@ func TestAPartMustContinueItsCollection(t *testing.T) {
 	chunk, err := x.from.Chunk(nil, 0)
 	require.NoError(t, err)
 	require.NoError(t, x.to.CheckChunk(chunk))
-	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, AppendInstall(nil, 2, 1, chunk))))
+	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, MigrationFormat.AppendInstall(nil, 2, 1, chunk))))
 	x.from = newTransfer(t, release.Second, collectionFrom(TypeList, 0, entries...)).from
 	reply, objection := x.run(t, 0)
 	require.ErrorIs(t, objection, errPartDiffers)

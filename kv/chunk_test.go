@@ -78,7 +78,7 @@ func TestChunksHaveGoldenBytes(t *testing.T) {
 	} {
 		chunk, err := o.Chunk(golden.Hex(tc.start), tc.limit)
 		require.NoError(t, err)
-		h, err := kv.ReadChunkHead(chunk)
+		h, err := kv.MigrationFormat.ReadChunkHead(chunk)
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprintf("%x", golden.Hex(tc.next)), fmt.Sprintf("%x", h.Next), "%s, limit %d", tc.start, tc.limit)
 		require.False(t, h.Last)
@@ -100,11 +100,11 @@ func TestMigrationCommandsHaveGoldenBytes(t *testing.T) {
 		return fmt.Sprintf("%02x000000 %x", len(b), b)
 	}
 	for want, got := range map[string][]byte{
-		"81 01 0000" + encode(config) + encode(previous):                         kv.AppendTakeConfig(nil, config, previous),
-		"81 01 0000" + encode(config) + "00000000":                               kv.AppendTakeConfig(nil, config, nil),
-		"81 02 0000 0500000000000000 0700000000000000 03000000 616263":           kv.AppendInstall(nil, 5, 7, []byte("abc")),
-		"81 03 0000 0500000000000000 0700000000000000":                           kv.AppendRelease(nil, 5, 7),
-		"81 04 0000 0500000000000000 0700000000000000 02000000 0000100000000000": kv.AppendFreeze(nil, 5, 7, 2, 1<<20),
+		"81 01 0000" + encode(config) + encode(previous):                         kv.MigrationFormat.AppendTakeConfig(nil, config, previous),
+		"81 01 0000" + encode(config) + "00000000":                               kv.MigrationFormat.AppendTakeConfig(nil, config, nil),
+		"81 02 0000 0500000000000000 0700000000000000 03000000 616263":           kv.MigrationFormat.AppendInstall(nil, 5, 7, []byte("abc")),
+		"81 03 0000 0500000000000000 0700000000000000":                           kv.MigrationFormat.AppendRelease(nil, 5, 7),
+		"81 04 0000 0500000000000000 0700000000000000 02000000 0000100000000000": kv.MigrationFormat.AppendFreeze(nil, 5, 7, 2, 1<<20),
 	} {
 		require.Equal(t, golden.Hex(want), got)
 	}
@@ -126,7 +126,7 @@ func entriesOf(t *testing.T, o *kv.Outgoing, limit int) []byte {
 	for {
 		chunk, err := o.Chunk(cursor, limit)
 		require.NoError(t, err)
-		h, err := kv.ReadChunkHead(chunk)
+		h, err := kv.MigrationFormat.ReadChunkHead(chunk)
 		require.NoError(t, err)
 		require.Equal(t, kv.ChunkHead{
 			Config: 2, From: 1, To: 2, LogTime: epoch, SessionTime: epoch, Start: h.Start, Next: h.Next, Last: h.Last,
@@ -169,7 +169,7 @@ func TestADamagedChunkChangesNothing(t *testing.T) {
 	a, b, o := goldenMove(t)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	install := func(chunk []byte) string { return b.apply(kv.AppendInstall(nil, 2, 1, chunk)) }
+	install := func(chunk []byte) string { return b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)) }
 	before := b.store.Migration()
 	refused := func(reason string, chunk []byte) {
 		t.Helper()
@@ -258,7 +258,7 @@ func TestChunkSizeLimit(t *testing.T) {
 		for {
 			chunk, err := o.Chunk(cursor, limit)
 			require.NoError(t, err)
-			h, _ := kv.ReadChunkHead(chunk)
+			h, _ := kv.MigrationFormat.ReadChunkHead(chunk)
 			if len(chunk) > min(limit, kv.MaxChunk) {
 				require.Less(t, len(chunk), 200*200+200, "one entry that is larger")
 			}
@@ -274,7 +274,7 @@ func TestChunkMemoryIsNotRetained(t *testing.T) {
 	_, b, o := goldenMove(t)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	command := kv.AppendInstall(nil, 2, 1, chunk)
+	command := kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)
 	require.Equal(t, "+OK\r\n", b.apply(command))
 	digest := b.store.Digest()
 	clear(command)
@@ -292,11 +292,11 @@ func FuzzInstall(f *testing.F) {
 		chunks = append(chunks, chunk)
 	}
 	for _, chunk := range chunks {
-		f.Add(kv.AppendInstall(nil, 2, 1, chunk), kv.AppendInstall(nil, 2, 1, chunk))
+		f.Add(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk), kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk))
 	}
-	next := kv.AppendTakeConfig(nil, configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1), give(3, 0, 9))[3], nil)
-	f.Add(next, kv.AppendFreeze(nil, 3, 3, 0, 1000))
-	f.Add(kv.AppendRelease(nil, 2, 2), kv.AppendTakeConfig(nil, &shard.Config{Num: 3}, nil))
+	next := kv.MigrationFormat.AppendTakeConfig(nil, configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1), give(3, 0, 9))[3], nil)
+	f.Add(next, kv.MigrationFormat.AppendFreeze(nil, 3, 3, 0, 1000))
+	f.Add(kv.MigrationFormat.AppendRelease(nil, 2, 2), kv.MigrationFormat.AppendTakeConfig(nil, &shard.Config{Num: 3}, nil))
 	f.Fuzz(func(t *testing.T, first, second []byte) {
 		store, err := restore(fresh)
 		require.NoError(t, err)
@@ -325,7 +325,7 @@ func FuzzCursor(f *testing.F) {
 		if err != nil {
 			return
 		}
-		h, err := kv.ReadChunkHead(chunk)
+		h, err := kv.MigrationFormat.ReadChunkHead(chunk)
 		require.NoError(t, err)
 		require.Equal(t, string(cursor), string(h.Start))
 		if !h.Last {
@@ -342,7 +342,7 @@ func TestNoExpiryDuringMigration(t *testing.T) {
 	b.sleep(kv.SessionLifetime + time.Second)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+	require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 	require.Equal(t, 2, b.store.Sessions())
 	require.Equal(t, "$1\r\nx\r\n", b.do("GET bar"))
 	b.sleep(kv.SessionLifetime)

@@ -29,7 +29,7 @@ func TestValidCollectionsPassTheChecksOfChunks(t *testing.T) {
 			chunk, err := out.Chunk(b.store.Migration().Incoming[0].Cursor, limit)
 			require.NoError(t, err)
 			require.NoError(t, b.store.CheckChunk(chunk))
-			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+			require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 			if n%100 == 0 { // a restart in the middle of a collection
 				b.store = copyOf(t, b.store)
 				b.store.RaiseLevel(release.Second)

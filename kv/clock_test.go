@@ -51,7 +51,7 @@ func TestGroupsOfAClusterShareSessionTime(t *testing.T) {
 	b.now += 73 * int64(365*24*time.Hour)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+	require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 	id := kv.NewSessionID(epoch, 7)
 	require.Equal(t, ":2\r\n", b.do(once(id, 3, "foo", "INCR foo")), "the reply of that time")
 	require.Equal(t, ":3\r\n", b.do(once(id, 4, "foo", "INCR foo")))

@@ -75,7 +75,7 @@ func TestCollectionLargerThanAChunkMigrates(t *testing.T) {
 		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(chunk), kv.MaxChunk)
-		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 		memory := b.store.Memory()
 		b.store = copyOf(t, b.store) // a restart in the middle of the value
 		require.Equal(t, memory, b.store.Memory())
@@ -99,7 +99,7 @@ func TestAChunkHasABoundedNumberOfEntries(t *testing.T) {
 		for ; len(b.store.Migration().Incoming) > 0; chunks++ {
 			chunk, err := o.ChunkAt(level, b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
 			require.NoError(t, err)
-			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+			require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 		}
 		require.Equal(t, ":30000\r\n", b.do("HLEN h"))
 		return chunks
@@ -242,7 +242,7 @@ func TestEveryTypeMigratesInParts(t *testing.T) {
 	for ; len(b.store.Migration().Incoming) > 0; b.store = copyOf(t, b.store) {
 		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 2<<10)
 		require.NoError(t, err)
-		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 	}
 	require.Equal(t, digest, b.store.Image().DataDigest())
 	require.Equal(t, info, b.do("XINFO STREAM {t}x FULL COUNT 0"))

@@ -16,7 +16,7 @@ import (
 
 var (
 	halving      = configs(give(1, 0, shard.Count-1), give(2, shard.Count/2, shard.Count-1))
-	convertFirst = kv.AppendConvert(nil, halving[1], []string{"m:1"})
+	convertFirst = kv.MigrationFormat.AppendConvert(nil, halving[1], []string{"m:1"})
 )
 
 // convertible returns a plain group at feature level 0.2, after some commands.
@@ -55,8 +55,8 @@ func TestConvertedGroupKeepsItsStateAndGivesShards(t *testing.T) {
 	require.Equal(t, "+OK\r\n", second.take(halving[2], halving[1]))
 	second.pull(m, 1000)
 	require.Equal(t, "+OK\r\n", m.apply(convertFirst), "a late repetition")
-	require.Contains(t, m.apply(kv.AppendConvert(nil, halving[1], []string{"other:1"})), "already", "a concurrent conversion")
-	require.Equal(t, "+OK\r\n", m.apply(kv.AppendShardmasters(nil, []string{"m:2"})))
+	require.Contains(t, m.apply(kv.MigrationFormat.AppendConvert(nil, halving[1], []string{"other:1"})), "already", "a concurrent conversion")
+	require.Equal(t, "+OK\r\n", m.apply(kv.MigrationFormat.AppendShardmasters(nil, []string{"m:2"})))
 	require.Equal(t, []string{"m:2"}, m.store.Shardmasters())
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", m.do("GET foo"))
 	require.Equal(t, "$1\r\n1\r\n", second.do("GET foo"))
@@ -86,7 +86,7 @@ func TestRefusedConversionChangesNothing(t *testing.T) {
 	sharded := newGroup(t, 1)
 	sharded.store.RaiseLevel(release.Second)
 	other := convertible(t)
-	other.apply(kv.AppendConvert(nil, configs(give(2, 0, shard.Count-1))[1], []string{"m:1"}))
+	other.apply(kv.MigrationFormat.AppendConvert(nil, configs(give(2, 0, shard.Count-1))[1], []string{"m:1"}))
 	large := strings.Repeat(" ", 4<<20)
 	for _, tc := range []struct {
 		m       *machine
@@ -97,13 +97,13 @@ func TestRefusedConversionChangesNothing(t *testing.T) {
 		{convertible(t, "DISKV.DB 15 SET k v"), convertFirst, "database 15 holds keys (1)"},
 		{convertible(t, "DISKV.FOLLOW source:1"), convertFirst, "REPLICAOF NO ONE"},
 		{sharded, convertFirst, "group 1 of a sharded cluster already"},
-		{sharded, kv.AppendShardmasters(nil, []string{"m:1"}), "from --shardmasters"},
+		{sharded, kv.MigrationFormat.AppendShardmasters(nil, []string{"m:1"}), "from --shardmasters"},
 		{other, convertFirst, "group 2 of a sharded cluster already"},
 		{withProgram(t, "SCRIPT", "LOAD", "return 1"+large), convertFirst, "too large to copy"},
 		{withProgram(t, "FUNCTION", "LOAD", string(args(t, loadLibrary)[2])+large), convertFirst, "too large to copy"},
-		{convertible(t), kv.AppendConvert(nil, halving[2], []string{"m:1"}), "malformed"},
-		{convertible(t), kv.AppendConvert(nil, configs(give(1, 0, 5))[1], []string{"m:1"}), "malformed"},
-		{convertible(t), kv.AppendConvert(nil, halving[1], nil), "malformed"},
+		{convertible(t), kv.MigrationFormat.AppendConvert(nil, halving[2], []string{"m:1"}), "malformed"},
+		{convertible(t), kv.MigrationFormat.AppendConvert(nil, configs(give(1, 0, 5))[1], []string{"m:1"}), "malformed"},
+		{convertible(t), kv.MigrationFormat.AppendConvert(nil, halving[1], nil), "malformed"},
 	} {
 		before := records(t, tc.m.store.Image())
 		require.Contains(t, tc.m.apply(tc.command), tc.want)
@@ -124,7 +124,7 @@ func TestConversionFormats(t *testing.T) {
 		01000000 0040 0100000000000000`
 	const shardmasters = " 01000000 03000000 6d3a31"
 	require.Equal(t, golden.Hex("81 0a 0000 "+config+shardmasters), convertFirst)
-	require.Equal(t, golden.Hex("81 0c 0000"+shardmasters), kv.AppendShardmasters(nil, []string{"m:1"}))
+	require.Equal(t, golden.Hex("81 0c 0000"+shardmasters), kv.MigrationFormat.AppendShardmasters(nil, []string{"m:1"}))
 	m := convertible(t)
 	m.apply(convertFirst)
 	all := records(t, m.store.Image())

@@ -26,7 +26,7 @@
 // A store from [New] serves every shard, forever, and takes any keys in one
 // command. A store from [NewSharded]
 // belongs to one group of several. Its log also carries configs, which assign
-// the shards to groups. These commands migrate shards:
+// the shards to groups. These commands of [MigrationFormat] migrate shards:
 //
 //	AppendTakeConfig   takes the next config: the group awaits the shards that it
 //	                   gains, and still serves those that it loses

@@ -57,7 +57,7 @@ func (m *machine) states(ids []shard.ID) string {
 func TestFreezeTakesItsBytesFromTheWaitingOnes(t *testing.T) {
 	a, _, _, _ := batchesMove(t)
 	total := a.store.Shards().WaitingBytes(a.store.Migration().Outgoing[0])
-	a.apply(kv.AppendFreeze(nil, 2, 2, 0, total/2))
+	a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, total/2))
 	d := a.store.Migration().Outgoing[0]
 	require.Positive(t, d.Bytes)
 	require.Equal(t, total, d.Bytes+a.store.Shards().WaitingBytes(d))
@@ -67,10 +67,10 @@ func TestAScriptCannotFlushBesideTheLastFrozenBatch(t *testing.T) {
 	const flush = "EVAL return(redis.call([[FLUSHALL]])) 0"
 	a, _, _, _ := batchesMove(t)
 	a.store.RaiseLevel(release.NoFlushDuringMoves)
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 1<<20)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 1<<20)))
 	require.Zero(t, a.store.Migration().Outgoing[0].Waiting)
 	require.Contains(t, a.do(flush), "shards of this group are moving")
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	a.expect(flush, "+OK")
 }
 
@@ -81,7 +81,7 @@ func TestACacheWhoseVictimsAreFrozenServesItsOtherShards(t *testing.T) {
 		a.store.RaiseLevel(release.MovingVictims)
 		a.expect("EXPIRE "+tags[0]+" 3600", ":1")
 		a.expect(fmt.Sprint("DISKV.SETTINGS maxmemory-policy ", policy, " maxmemory ", a.store.Memory()/2), "+OK")
-		require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 1<<20)))
+		require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 1<<20)))
 		require.False(t, a.store.CanEvict())
 		require.Contains(t, a.do("SET other v"), want, policy)
 		require.Contains(t, a.do(script), want, policy)
@@ -92,7 +92,9 @@ func TestACacheWhoseVictimsAreFrozenServesItsOtherShards(t *testing.T) {
 
 func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
-	freeze := func(batch uint32, bytes int64) string { return a.apply(kv.AppendFreeze(nil, 2, 2, batch, bytes)) }
+	freeze := func(batch uint32, bytes int64) string {
+		return a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, batch, bytes))
+	}
 	leaves := func(batches, shards, waiting int, bytes int64) {
 		t.Helper()
 		require.Equal(t, []kv.Departure{{
@@ -115,7 +117,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	for _, batch := range []uint32{0, 2} {
 		require.Equal(t, fmt.Sprintf("-STALEFREEZE the next batch for group 2 is 1, not %d\r\n", batch), freeze(batch, 400))
 	}
-	for _, other := range [][]byte{kv.AppendFreeze(nil, 1, 2, 1, 0), kv.AppendFreeze(nil, 2, 3, 1, 0)} {
+	for _, other := range [][]byte{kv.MigrationFormat.AppendFreeze(nil, 1, 2, 1, 0), kv.MigrationFormat.AppendFreeze(nil, 2, 3, 1, 0)} {
 		require.Contains(t, a.apply(other), "-"+sharding.CodeStaleFreeze+" no shards are waiting to migrate")
 	}
 	leaves(1, 3, 2, size)
@@ -129,7 +131,7 @@ func TestShardsLeaveInBatchesSmallOnesFirst(t *testing.T) {
 	require.Equal(t, ":301\r\n", b.do("STRLEN "+tags[2]))
 	require.Contains(t, freeze(3, 0), "-"+sharding.CodeStaleFreeze+" ")
 	require.Equal(t, 3, a.store.Migration().Outgoing[0].Batches)
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	require.Empty(t, a.store.Migration().Outgoing)
 	kv.RequireInvariants(t, a.store)
 	require.Zero(t, a.store.Keys())
@@ -142,7 +144,7 @@ func TestBatchGrowsWithItsSessions(t *testing.T) {
 	for i := range 20 {
 		a.do(once(kv.NewSessionID(epoch, uint64(i)), 1, "stays", "INCR stays"))
 	}
-	a.apply(kv.AppendFreeze(nil, 2, 2, 0, 0))
+	a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 0))
 	require.Equal(t, "elsewhere elsewhere elsewhere leaving elsewhere", a.states(ids))
 }
 
@@ -151,7 +153,7 @@ func TestBatchGrowsWithItsSessions(t *testing.T) {
 func TestUnfrozenShardsAreServedAcrossConfigs(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	third := newGroup(t, 3)
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 250)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 250)))
 	require.Equal(t, "elsewhere leaving leaving leaving elsewhere", a.states(ids))
 	second := a.store.Migration().Config
 	next := *second
@@ -209,14 +211,14 @@ func TestSessionsContinueBetweenBatches(t *testing.T) {
 	id := kv.NewSessionID(epoch, 7)
 	op := func(seq int, key string) string { return once(id, seq, key, "APPEND "+key+" z") }
 	require.Equal(t, ":101\r\n", a.do(op(1, small)))
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 700)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 700)))
 	install := func(batch uint32) {
 		o, ok := a.store.Shards().Outgoing(2, 2, batch)
 		require.True(t, ok)
 		chunk, err := o.Chunk(b.store.Migration().Incoming[0].Cursor, 1<<20)
 		require.NoError(t, err)
-		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
-		require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, chunk)), "-"+sharding.CodeStaleChunk+" ")
+		require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
+		require.Contains(t, b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)), "-"+sharding.CodeStaleChunk+" ")
 	}
 	install(0)
 	require.Equal(t, "served served served awaited served", b.states(ids))
@@ -227,7 +229,7 @@ func TestSessionsContinueBetweenBatches(t *testing.T) {
 
 	require.Equal(t, ":102\r\n", b.do(op(2, small)))
 	require.Equal(t, ":401\r\n", a.do(op(3, large)), "the other group's numbers are its own")
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 1, 0)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 1, 0)))
 	install(1)
 	require.Equal(t, uint64(2), b.store.Migration().Settled)
 	require.Equal(t, ":401\r\n", b.do(op(3, large)), "a retry, where the shard is now")
@@ -240,7 +242,7 @@ func TestSessionsContinueBetweenBatches(t *testing.T) {
 func TestBatchesAreInImages(t *testing.T) {
 	a, b, _, ids := batchesMove(t)
 	for batch := range uint32(2) {
-		require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, batch, 400)))
+		require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, batch, 400)))
 	}
 	all := records(t, a.store.Image())
 	var heads [][]byte

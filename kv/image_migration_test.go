@@ -40,9 +40,9 @@ func TestImagesOfACallOffHaveGoldenBytes(t *testing.T) {
 	a, b, _ := goldenMove(t)
 	a.store.RaiseLevel(release.CallOff)
 	b.store.RaiseLevel(release.CallOff)
-	require.Equal(t, "+OK\r\n", b.apply(kv.AppendCallOff(nil, 2, 1, 1)))
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendThaw(nil, 2, 2, b.store.Shards().Arrival(b.store.Migration().Incoming[0]))))
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendSeal(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendCallOff(nil, 2, 1, 1)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendThaw(nil, 2, 2, b.store.Shards().Arrival(b.store.Migration().Incoming[0]))))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendSeal(nil, 2, 2)))
 	for m, want := range map[*machine]string{
 		a: "08000000 00000000 0200000000000000 00002a36fe9c9717 0000000000000000 00000000 0200000000000000 01000000 07000000 686f7374323a31 01",
 		b: "06000000 03000000 0200000000000000 0200000000000000 00 0100000000000000 01000000 07000000 686f7374313a31 05000000 04 01000000 0700 c513 962f 01000000",
@@ -62,8 +62,8 @@ func (m *machine) installEntries(o *kv.Outgoing, n int) {
 	for range n {
 		chunk, err := o.Chunk(cursor, 0)
 		require.NoError(m.t, err)
-		require.Equal(m.t, "+OK\r\n", m.apply(kv.AppendInstall(nil, 2, 1, chunk)))
-		h, err := kv.ReadChunkHead(chunk)
+		require.Equal(m.t, "+OK\r\n", m.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
+		h, err := kv.MigrationFormat.ReadChunkHead(chunk)
 		require.NoError(m.t, err)
 		cursor = h.Next
 	}
@@ -140,7 +140,7 @@ func FuzzRestoreMigration(f *testing.F) {
 	a, b, o := goldenMove(&testing.T{})
 	b.installEntries(o, 4)
 	some, _, _, _ := batchesMove(&testing.T{})
-	some.apply(kv.AppendFreeze(nil, 2, 2, 0, 400))
+	some.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 400))
 	for _, m := range []*machine{a, b, some} {
 		rs := records(f, m.store.Image())
 		for len(rs) < 9 {

@@ -72,7 +72,7 @@ func TestALongStringMovesInSeveralChunks(t *testing.T) {
 		chunk, err := frozen.ChunkAt(release.Second, b.store.Migration().Incoming[0].Cursor, kv.MaxChunk)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(chunk), kv.MaxChunk)
-		require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 		b.store = copyOf(t, b.store)
 	}
 	b.requireLong()

@@ -68,7 +68,7 @@ func TestArrivingShardsWaitForRoom(t *testing.T) {
 	require.True(t, ok)
 	chunk, err := o.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	install := kv.AppendInstall(nil, 2, 1, chunk)
+	install := kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)
 
 	before := b.store.Memory()
 	b.store.LimitMemory(before / 2)

@@ -22,7 +22,7 @@ func filledGroup(tb testing.TB, n int) (*kv.Store, []*shard.Config) {
 	})
 	s := kv.NewSharded(1)
 	s.Begin(1, epoch)
-	require.Equal(tb, "+OK\r\n", string(s.Apply(nil, kv.AppendTakeConfig(nil, c[1], c[0]))))
+	require.Equal(tb, "+OK\r\n", string(s.Apply(nil, kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]))))
 	value := make([]byte, 100)
 	for i := range n {
 		set := kv.Command{Args: [][]byte{[]byte("SET"), fmt.Appendf(nil, "key:%012d", i), value}}
@@ -36,7 +36,7 @@ func filledGroup(tb testing.TB, n int) (*kv.Store, []*shard.Config) {
 func BenchmarkTakeConfig(b *testing.B) {
 	s, c := filledGroup(b, 1_000_000)
 	all := records(b, s.Image())
-	leave := kv.AppendTakeConfig(nil, c[2], nil)
+	leave := kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil)
 	b.Run("leaving", func(b *testing.B) {
 		for b.Loop() {
 			b.StopTimer()
@@ -46,7 +46,7 @@ func BenchmarkTakeConfig(b *testing.B) {
 			require.Equal(b, "+OK\r\n", string(s.Apply(nil, leave)))
 		}
 	})
-	await := kv.AppendTakeConfig(nil, c[2], c[1])
+	await := kv.MigrationFormat.AppendTakeConfig(nil, c[2], c[1])
 	b.Run("awaited", func(b *testing.B) {
 		for b.Loop() {
 			s := kv.NewSharded(2)
@@ -60,10 +60,10 @@ func BenchmarkTakeConfig(b *testing.B) {
 // once.
 func BenchmarkFreeze(b *testing.B) {
 	s, c := filledGroup(b, 1_000_000)
-	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendTakeConfig(nil, c[2], nil))))
+	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil))))
 	all := records(b, s.Image())
 	for _, bytes := range []int64{1 << 20, everything} {
-		freeze := kv.AppendFreeze(nil, 2, 2, 0, bytes)
+		freeze := kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, bytes)
 		b.Run(fmt.Sprintf("bytes=%d", bytes), func(b *testing.B) {
 			for b.Loop() {
 				b.StopTimer()
@@ -79,8 +79,8 @@ func BenchmarkFreeze(b *testing.B) {
 // The benchmark moves half a million keys from one group to another, in chunks.
 func BenchmarkMigration(b *testing.B) {
 	s, c := filledGroup(b, 1_000_000)
-	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendTakeConfig(nil, c[2], nil))))
-	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendFreeze(nil, 2, 2, 0, everything))))
+	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil))))
+	require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, everything))))
 	o, _ := s.Shards().Outgoing(2, 2, 0)
 	const limit = 256 << 10
 	chunks := func() (all [][]byte) {
@@ -88,7 +88,7 @@ func BenchmarkMigration(b *testing.B) {
 		for {
 			chunk, err := o.Chunk(cursor, limit)
 			require.NoError(b, err)
-			h, err := kv.ReadChunkHead(chunk)
+			h, err := kv.MigrationFormat.ReadChunkHead(chunk)
 			require.NoError(b, err)
 			all = append(all, chunk)
 			if cursor = h.Next; h.Last {
@@ -100,7 +100,7 @@ func BenchmarkMigration(b *testing.B) {
 	b.Run("chunk", func(b *testing.B) {
 		b.SetBytes(limit)
 		for i := 0; b.Loop(); i++ {
-			h, _ := kv.ReadChunkHead(all[i%len(all)])
+			h, _ := kv.MigrationFormat.ReadChunkHead(all[i%len(all)])
 			_, err := o.Chunk(h.Start, limit)
 			require.NoError(b, err)
 		}
@@ -111,10 +111,10 @@ func BenchmarkMigration(b *testing.B) {
 			if i%len(all) == 0 {
 				b.StopTimer()
 				s = kv.NewSharded(2)
-				s.Apply(nil, kv.AppendTakeConfig(nil, c[2], c[1]))
+				s.Apply(nil, kv.MigrationFormat.AppendTakeConfig(nil, c[2], c[1]))
 				b.StartTimer()
 			}
-			require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.AppendInstall(nil, 2, 1, all[i%len(all)]))))
+			require.Equal(b, "+OK\r\n", string(s.Apply(nil, kv.MigrationFormat.AppendInstall(nil, 2, 1, all[i%len(all)]))))
 		}
 	})
 }

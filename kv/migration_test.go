@@ -23,7 +23,7 @@ func newGroup(t *testing.T, id shard.GroupID) *machine {
 
 func (m *machine) take(config, previous *shard.Config) string {
 	m.t.Helper()
-	return m.apply(kv.AppendTakeConfig(nil, config, previous))
+	return m.apply(kv.MigrationFormat.AppendTakeConfig(nil, config, previous))
 }
 
 // everything is the size of a batch for all shards.
@@ -32,7 +32,7 @@ const everything = 1 << 40
 // freeze freezes all remaining shards as one batch.
 func (m *machine) freeze(config uint64, to shard.GroupID, batch int) string {
 	m.t.Helper()
-	return m.apply(kv.AppendFreeze(nil, config, to, uint32(batch), everything))
+	return m.apply(kv.MigrationFormat.AppendFreeze(nil, config, to, uint32(batch), everything))
 }
 
 // pull installs all awaited shards of another group, in chunks.
@@ -49,7 +49,7 @@ func (m *machine) pull(from *machine, limit int) {
 		if in == nil {
 			return
 		}
-		batch, err := kv.CursorBatch(in.Cursor)
+		batch, err := kv.MigrationFormat.CursorBatch(in.Cursor)
 		require.NoError(m.t, err)
 		o, ok := from.store.Shards().Outgoing(in.Config, in.To, batch)
 		if !ok {
@@ -58,7 +58,7 @@ func (m *machine) pull(from *machine, limit int) {
 		}
 		chunk, err := o.Chunk(in.Cursor, limit)
 		require.NoError(m.t, err)
-		require.Equal(m.t, "+OK\r\n", m.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk)))
+		require.Equal(m.t, "+OK\r\n", m.apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk)))
 	}
 }
 
@@ -76,7 +76,7 @@ func TestShardsMove(t *testing.T) {
 	require.Equal(t, kv.Leaving, a.store.Shards().ShardState(12182))
 	require.Equal(t, ":2\r\n", a.do(once(id, 1, "foo", "INCR foo")), "nothing stands still yet")
 	require.Equal(t, ":2\r\n", a.do("DBSIZE"))
-	require.Equal(t, "-TOOEARLY shards are still waiting to migrate to group 2 in config 2\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "-TOOEARLY shards are still waiting to migrate to group 2 in config 2\r\n", a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	require.Equal(t, "+OK\r\n", a.freeze(2, 2, 0))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", a.do("GET foo"))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", a.do(once(id, 1, "foo", "INCR foo")))
@@ -93,7 +93,7 @@ func TestShardsMove(t *testing.T) {
 	require.Equal(t, ":2\r\n", b.do(once(id, 1, "foo", "INCR foo")), "the reply has come along")
 	require.Equal(t, ":3\r\n", b.do(once(id, 2, "foo", "INCR foo")))
 
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	require.Empty(t, a.store.Migration().Outgoing)
 }
 
@@ -118,7 +118,7 @@ func TestOutgoingBatchIsReadDuringWrites(t *testing.T) {
 		var all, cursor []byte
 		for range 10_000 {
 			chunk, err := o.Chunk(cursor, 500)
-			h, headErr := kv.ReadChunkHead(chunk)
+			h, headErr := kv.MigrationFormat.ReadChunkHead(chunk)
 			if err != nil || headErr != nil {
 				break
 			}
@@ -138,7 +138,7 @@ func TestOutgoingBatchIsReadDuringWrites(t *testing.T) {
 		}
 		if i == 500 {
 			a.take(c[3], nil)
-			a.apply(kv.AppendRelease(nil, 2, 2))
+			a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2))
 		}
 	}
 	require.Equal(t, want, <-done)
@@ -148,8 +148,8 @@ func TestPlainGroupsTakeNoConfigs(t *testing.T) {
 	m := newMachine(t)
 	c := configs(give(1, 0, shard.Count-1))
 	for _, command := range [][]byte{
-		kv.AppendTakeConfig(nil, c[1], c[0]), kv.AppendInstall(nil, 1, 2, nil), kv.AppendRelease(nil, 1, 2),
-		kv.AppendFreeze(nil, 1, 2, 0, 0),
+		kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]), kv.MigrationFormat.AppendInstall(nil, 1, 2, nil), kv.MigrationFormat.AppendRelease(nil, 1, 2),
+		kv.MigrationFormat.AppendFreeze(nil, 1, 2, 0, 0),
 	} {
 		require.Equal(t, "-ERR this group has no configs: it serves every shard\r\n", m.apply(command))
 	}
@@ -206,7 +206,7 @@ func TestConfigsThatAreRefused(t *testing.T) {
 
 func TestMalformedMigrationCommands(t *testing.T) {
 	m := newGroup(t, 1)
-	whole := kv.AppendRelease(nil, 1, 2)
+	whole := kv.MigrationFormat.AppendRelease(nil, 1, 2)
 	for _, bad := range [][]byte{
 		whole[:1], whole[:len(whole)-1], append(slices.Clone(whole), 0), {0x81, 0, 0, 0}, {0x81, 5, 0, 0},
 		append([]byte{0x81, 3, 1, 0}, whole[4:]...), {0x81, 1, 0, 0, 0xff, 0xff, 0xff, 0xff},
@@ -267,7 +267,7 @@ func TestAChunkOfAnOlderConfigIsStale(t *testing.T) {
 	a.take(c[4], nil)
 	b.take(c[4], nil)
 	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
-	require.Contains(t, b.apply(kv.AppendInstall(nil, 2, 1, first)), "-"+sharding.CodeStaleChunk+" ")
+	require.Contains(t, b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, first)), "-"+sharding.CodeStaleChunk+" ")
 	require.Empty(t, b.store.Migration().Incoming[0].Cursor)
 	b.pull(a, 1<<20)
 	require.Equal(t, uint64(4), b.store.Migration().Settled)

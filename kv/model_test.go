@@ -186,7 +186,7 @@ func (w *world) takeConfig(g *worldGroup) {
 				owned = owned || c.Held(g.id) > 0
 			}
 			if !owned {
-				require.Equal(w.t, "+OK\r\n", w.apply(g, kv.AppendTakeConfig(nil, w.configs[n], w.configs[n-1])))
+				require.Equal(w.t, "+OK\r\n", w.apply(g, kv.MigrationFormat.AppendTakeConfig(nil, w.configs[n], w.configs[n-1])))
 				return
 			}
 		}
@@ -209,7 +209,7 @@ func (w *world) takeConfig(g *worldGroup) {
 			w.missed++
 		}
 	}
-	reply := w.apply(g, kv.AppendTakeConfig(nil, w.configs[n], previous))
+	reply := w.apply(g, kv.MigrationFormat.AppendTakeConfig(nil, w.configs[n], previous))
 	if possible {
 		require.Equal(w.t, "+OK\r\n", reply)
 	} else {
@@ -222,7 +222,7 @@ func (w *world) pull(g *worldGroup) {
 	for _, in := range g.store().Migration().Incoming {
 		source := w.groups[in.From.ID-1]
 		limit := []int{1, 100, 1000, 10_000}[w.IntN(4)]
-		batch, err := kv.CursorBatch(in.Cursor)
+		batch, err := kv.MigrationFormat.CursorBatch(in.Cursor)
 		require.NoError(w.t, err)
 		o, ok := source.replicas[w.IntN(2)].Shards().Outgoing(in.Config, g.id, batch)
 		if !ok {
@@ -234,7 +234,7 @@ func (w *world) pull(g *worldGroup) {
 			if i >= 0 {
 				require.Positive(w.t, h.Outgoing[i].Waiting)
 				require.Equal(w.t, int(batch), h.Outgoing[i].Batches)
-				w.pool = append(w.pool, worldCommand{source, kv.AppendFreeze(nil, in.Config, g.id, batch, w.Int64N(1500))})
+				w.pool = append(w.pool, worldCommand{source, kv.MigrationFormat.AppendFreeze(nil, in.Config, g.id, batch, w.Int64N(1500))})
 			}
 			continue
 		}
@@ -244,14 +244,14 @@ func (w *world) pull(g *worldGroup) {
 		again, err := same.Chunk(in.Cursor, limit)
 		require.NoError(w.t, err)
 		require.Equal(w.t, chunk, again, "every replica sends the same")
-		w.pool = append(w.pool, worldCommand{g, kv.AppendInstall(nil, in.Config, in.From.ID, chunk)})
+		w.pool = append(w.pool, worldCommand{g, kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk)})
 	}
 }
 
 // freeze makes a group freeze a batch, the next one or another, for any target.
 func (w *world) freeze(g *worldGroup) {
 	for _, out := range g.store().Migration().Outgoing {
-		w.pool = append(w.pool, worldCommand{g, kv.AppendFreeze(nil, out.Config, out.To.ID, uint32(w.IntN(out.Batches+2)), w.Int64N(1500))})
+		w.pool = append(w.pool, worldCommand{g, kv.MigrationFormat.AppendFreeze(nil, out.Config, out.To.ID, uint32(w.IntN(out.Batches+2)), w.Int64N(1500))})
 	}
 }
 
@@ -289,7 +289,7 @@ func (w *world) deliver() {
 func (w *world) release(g *worldGroup) {
 	for _, out := range g.store().Migration().Outgoing {
 		if w.groups[out.To.ID-1].store().Migration().Settled >= out.Config {
-			w.pool = append(w.pool, worldCommand{g, kv.AppendRelease(nil, out.Config, out.To.ID)})
+			w.pool = append(w.pool, worldCommand{g, kv.MigrationFormat.AppendRelease(nil, out.Config, out.To.ID)})
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestPrefetchChangesNothing(t *testing.T) {
 	}
 	session := NewSessionID(1, 2)
 	commands := [][]byte{
-		nil, {1}, append(AppendDetach(nil), 0, 0, 0, 0, 0, 0, 0),
+		nil, {1}, append(MigrationFormat.AppendDetach(nil), 0, 0, 0, 0, 0, 0, 0),
 		encode(SessionID{}, "PING"), encode(SessionID{}, "SET", "", ""), encode(SessionID{}, "GET", ""),
 		encode(session, "SET", "in a session", "1"), encode(SessionID{}, "MSET", "{a}1", "1", "{a}2", "2"),
 		encode(SessionID{}, "DEL", "not there"), encode(SessionID{}, "SET", "once", "x", "PX", "1"),

@@ -215,7 +215,7 @@ func TestFormatOfTheLedger(t *testing.T) {
 	command, err := two.store.MergeCommand(one.store.ProgramsAfter(0).Encoded)
 	require.NoError(t, err)
 	require.Equal(t, golden.Hex("81090000 5c000000"+script+"02000000 2d2d"+flush), command)
-	described, err := kv.ReadMigration(command)
+	described, err := kv.MigrationFormat.Describe(command)
 	require.NoError(t, err)
 	require.Equal(t, "programs", described.Name)
 	require.Contains(t, newGroup(t, 3).apply(command), "unknown kind", "as in release 0.1")

@@ -37,16 +37,16 @@ func TestReadImageRecord(t *testing.T) {
 }
 
 func FuzzReadForTools(f *testing.F) {
-	f.Add(AppendRelease(nil, 3, 2))
-	f.Add(AppendFreeze(nil, 3, 2, 5, 1<<20))
-	f.Add(AppendInstall(nil, 3, 2, []byte("chunk")))
-	f.Add(AppendTakeConfig(nil, &shard.Config{}, nil))
+	f.Add(MigrationFormat.AppendRelease(nil, 3, 2))
+	f.Add(MigrationFormat.AppendFreeze(nil, 3, 2, 5, 1<<20))
+	f.Add(MigrationFormat.AppendInstall(nil, 3, 2, []byte("chunk")))
+	f.Add(MigrationFormat.AppendTakeConfig(nil, &shard.Config{}, nil))
 	require.NoError(f, New().Image().Records(func(b []byte) error {
 		f.Add(append([]byte(nil), b...))
 		return nil
 	}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if h, err := ReadMigration(b); err == nil {
+		if h, err := MigrationFormat.Describe(b); err == nil {
 			require.NotEmpty(t, h.Name)
 		}
 		if r, err := new(ImageReader).Read(b); err == nil {

@@ -49,7 +49,7 @@ func TestForfeitedShardsComeFromEarlierOwners(t *testing.T) {
 	}
 	sources := []kv.Source{{Config: 2, From: groupOf(1), To: 2, Shards: theirs}}
 	redirect := func(m *machine) string {
-		return m.apply(kv.AppendRedirect(nil, 3, 2, m.store.Migration().Group, sources))
+		return m.apply(kv.MigrationFormat.AppendRedirect(nil, 3, 2, m.store.Migration().Group, sources))
 	}
 	require.Equal(t, "+OK\r\n", redirect(three))
 	require.Equal(t, kv.Served, three.store.Shards().ShardState(lost), "group 2 alone had it")
@@ -73,7 +73,7 @@ func TestForfeitedShardsComeFromEarlierOwners(t *testing.T) {
 	require.Equal(t, "elsewhere elsewhere served served", one.states(ids))
 	require.Equal(t, ":40\r\n", one.do("STRLEN "+tags[3]))
 	kv.RequireInvariants(t, one.store)
-	require.Equal(t, "+OK\r\n", one.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", one.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	kv.RequireInvariants(t, one.store)
 }
 
@@ -99,18 +99,18 @@ func TestRecoveredGroupServesItsShards(t *testing.T) {
 	}
 	require.Contains(t, again.do("FLUSHALL"), "-CLUSTERDOWN this group serves nothing until")
 	require.Contains(t, again.do("DBSIZE"), "-CLUSTERDOWN ")
-	require.Contains(t, again.apply(kv.AppendAttach(nil, 2)), "-"+sharding.CodeStaleConfig+" ")
+	require.Contains(t, again.apply(kv.MigrationFormat.AppendAttach(nil, 2)), "-"+sharding.CodeStaleConfig+" ")
 	require.Equal(t, "+OK\r\n", again.take(c[2], nil))
 	require.Equal(t, kv.Elsewhere, again.store.Shards().ShardState(12182), "nobody serves a shard here that has to leave")
 	kv.RequireInvariants(t, again.store)
-	require.Equal(t, "+OK\r\n", again.apply(kv.AppendAttach(nil, 2)))
+	require.Equal(t, "+OK\r\n", again.apply(kv.MigrationFormat.AppendAttach(nil, 2)))
 	require.Equal(t, "-WRONGSHARD 12182 2\r\n", again.do("GET foo"))
 	require.Equal(t, "$3\r\nold\r\n", again.do("GET bar"))
-	require.Equal(t, "+OK\r\n", again.apply(kv.AppendRelease(nil, 2, 2)))
+	require.Equal(t, "+OK\r\n", again.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2)))
 	require.Equal(t, "+OK\r\n", again.take(c[3], nil))
 	kv.RequireInvariants(t, again.store)
 
-	require.Equal(t, "+OK\r\n", again.apply(kv.AppendDetach(nil)), "another group has its place")
+	require.Equal(t, "+OK\r\n", again.apply(kv.MigrationFormat.AppendDetach(nil)), "another group has its place")
 	require.Contains(t, again.do("GET bar"), "-WRONGSHARD ")
 	kv.RequireInvariants(t, again.store)
 }
@@ -125,13 +125,13 @@ func TestRecoveredGroupSkipsConfigs(t *testing.T) {
 	one.do("SET bar old")
 	one.take(c[2], nil)
 	one.freeze(2, 2, 0)
-	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
+	require.Contains(t, one.apply(kv.MigrationFormat.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
 	one.store.BeginAnew()
 	kv.RequireInvariants(t, one.store)
-	require.Equal(t, "+OK\r\n", one.apply(kv.AppendJump(nil, c[4])))
+	require.Equal(t, "+OK\r\n", one.apply(kv.MigrationFormat.AppendJump(nil, c[4])))
 	kv.RequireInvariants(t, one.store)
-	require.Contains(t, one.apply(kv.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
-	require.Equal(t, "+OK\r\n", one.apply(kv.AppendAttach(nil, 4)))
+	require.Contains(t, one.apply(kv.MigrationFormat.AppendJump(nil, c[4])), "-"+sharding.CodeStaleConfig+" ")
+	require.Equal(t, "+OK\r\n", one.apply(kv.MigrationFormat.AppendAttach(nil, 4)))
 	h := one.store.Migration()
 	require.Equal(t, []any{uint64(4), 0, 0}, []any{h.Settled, len(h.Incoming), len(h.Outgoing)})
 	require.Equal(t, kv.Served, one.store.Shards().ShardState(0))
@@ -147,17 +147,17 @@ func TestStreamRestartsWithRecoveredSource(t *testing.T) {
 	a, b, tags, ids := batchesMove(t)
 	again := newGroup(t, 1)
 	again.store = copyOf(t, a.store)
-	require.Equal(t, "+OK\r\n", a.apply(kv.AppendFreeze(nil, 2, 2, 0, 700)))
+	require.Equal(t, "+OK\r\n", a.apply(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 700)))
 	install := func(from *machine, entries int) {
 		for range entries {
 			in := b.store.Migration().Incoming[0]
-			batch, err := kv.CursorBatch(in.Cursor)
+			batch, err := kv.MigrationFormat.CursorBatch(in.Cursor)
 			require.NoError(t, err)
 			o, ok := from.store.Shards().Outgoing(2, 2, batch)
 			require.True(t, ok)
 			chunk, err := o.Chunk(in.Cursor, 0)
 			require.NoError(t, err)
-			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, chunk)))
+			require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 		}
 	}
 	install(a, 4) // the empty shard, the first one, and a key of the second one
@@ -166,14 +166,14 @@ func TestStreamRestartsWithRecoveredSource(t *testing.T) {
 
 	again.store.BeginAnew()
 	cursor := b.store.Migration().Incoming[0].Cursor
-	batch, err := kv.CursorBatch(cursor)
+	batch, err := kv.MigrationFormat.CursorBatch(cursor)
 	require.NoError(t, err)
 	o, ok := again.store.Shards().Outgoing(2, 2, batch)
 	require.True(t, ok, "batch 0 is the first one")
 	_, err = o.Chunk(cursor, 0)
 	require.ErrorContains(t, err, "cursor belongs to another batch")
 	restart := []kv.Source{{Config: 2, From: groupOf(1), To: 2, Shards: allShards}}
-	require.Equal(t, "+OK\r\n", b.apply(kv.AppendRedirect(nil, 2, 1, 2, restart)))
+	require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendRedirect(nil, 2, 1, 2, restart)))
 	kv.RequireInvariants(t, b.store)
 	install(again, 3)
 	kv.RequireInvariants(t, b.store)

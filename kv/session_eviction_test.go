@@ -49,7 +49,7 @@ func TestExpiredMarkIsTheSameAfterARestore(t *testing.T) {
 	a.take(c[3], nil)
 	b.take(c[3], nil)
 	b.freeze(3, 3, 0)
-	b.apply(kv.AppendRelease(nil, 3, 3))
+	b.apply(kv.MigrationFormat.AppendRelease(nil, 3, 3))
 	a.sleep(62 * time.Minute) // 9 minutes behind
 	a.take(c[4], nil)
 	b.take(c[4], nil)
@@ -88,6 +88,6 @@ func divided(t *testing.T, c []*shard.Config) (a, b *machine) {
 	a.take(c[2], nil)
 	b.take(c[2], c[1])
 	b.pull(a, 1<<20)
-	a.apply(kv.AppendRelease(nil, 2, 2))
+	a.apply(kv.MigrationFormat.AppendRelease(nil, 2, 2))
 	return a, b
 }

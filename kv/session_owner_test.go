@@ -76,7 +76,7 @@ func TestOwnersMoveWithTheirShards(t *testing.T) {
 	require.Contains(t, string(chunk), string(golden.Hex("01 0068e5cf8b010000 0100000000000000 0100000000000000 cd1d 02 04000000 3a310d0a 07000000 64656661756c74")))
 	old := newGroup(t, 2)
 	old.take(c[2], c[1])
-	require.Contains(t, old.apply(kv.AppendInstall(nil, 2, 1, chunk)), "unknown version")
+	require.Contains(t, old.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)), "unknown version")
 
 	b.pull(a, 1<<20)
 	require.Equal(t, foreignSession, b.do(once(id, 1, "k", "INCR k")))

@@ -95,7 +95,7 @@ func TestFormatOfSetupChanges(t *testing.T) {
 	require.Equal(t, mergeOfOneSetting, command)
 	require.Equal(t, "+OK\r\n", m.apply(command))
 	require.Equal(t, mergeOfOneSetting[8:], m.store.SetupAfter(0).Encoded)
-	read, err := kv.ReadMigration(command)
+	read, err := kv.MigrationFormat.Describe(command)
 	require.NoError(t, err)
 	require.Equal(t, "setup changes", read.Name)
 }

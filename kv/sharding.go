@@ -2,6 +2,7 @@ package kv
 
 import (
 	"fmt"
+	"slices"
 
 	"diskv/internal/quoted"
 	"diskv/internal/release"
@@ -16,8 +17,104 @@ import (
 	"diskv/shard"
 )
 
-// Package sharding has the state and the rules of shard migration. This file runs its commands on the store,
-// together with those that carry programs, users and settings between groups. sharding_api.go has its public names.
+// Package sharding has the state and the rules of shard migration. This file has its public names, and runs its commands on the store,
+// together with those that carry programs, users and settings between groups.
+
+// The types of shard migration. Package internal/sharding describes them, and the mechanism.
+type (
+	// ShardState is the state of a shard in one group.
+	ShardState = sharding.ShardState
+	// Migration is the progress of a group's shard migrations.
+	Migration = sharding.Migration
+	// Incoming is a stream of shards from another group.
+	Incoming = sharding.Incoming
+	// Departure describes the shards that a config moves to another group, until that group has them.
+	Departure = sharding.Departure
+	// ShardSize is the memory that some shards take in a group, or that a group has free for shards.
+	ShardSize = sharding.Size
+	// Outgoing is a frozen batch of shards. It never changes, and any goroutine may read its chunks.
+	Outgoing = sharding.Outgoing
+	// ChunkHead identifies a chunk and its place in the stream.
+	ChunkHead = sharding.ChunkHead
+	// Source is a group that keeps shards for another group, which is gone.
+	Source = sharding.Source
+	// Arrival is what the log of a target says about the call-offs of a stream.
+	Arrival = sharding.Arrival
+	// MigrationCommand is a decoded command of shard migration, for tools that read a log.
+	MigrationCommand = sharding.MigrationCommand
+)
+
+// The states of a shard.
+const (
+	Elsewhere = sharding.Elsewhere // belongs to another group, or to none
+	Awaited   = sharding.Awaited   // belongs to this group by its config, but is not installed yet
+	Held      = sharding.Held      // is installed, but not served while the group is detached
+	Served    = sharding.Served    // belongs to this group, which serves it
+	Leaving   = sharding.Leaving   // still served by this group, although its config gives it to another one
+)
+
+// Error codes of shard migration: the first word of the reply.
+const (
+	CodeWrongShard = sharding.CodeWrongShard // not executed; the shard and the number of the group's config follow
+	CodeBadChunk   = sharding.CodeBadChunk   // the chunk was damaged on its way
+)
+
+// Limits of shard migration, in bytes.
+const (
+	MaxChunk      = sharding.MaxChunk      // of a chunk, unless a single key and value are larger
+	MaxChunkBytes = sharding.MaxChunkBytes // of a chunk with one value of the largest size
+	MaxSetupBytes = sharding.MaxSetupBytes // of the result of [Store.Setup]
+)
+
+// MigrationFormat encodes and decodes the commands, chunks and cursors of shard migration.
+var MigrationFormat sharding.Format
+
+// IsMigration reports whether a command in the log belongs to shard migration, and not to a client.
+func IsMigration(command []byte) bool {
+	return sharding.IsCommand(command)
+}
+
+// BatchIndex returns the index of a batch for its config and target group, starting at 0.
+func BatchIndex(batch uint32) int {
+	return sharding.BatchIndex(batch)
+}
+
+// Shards returns the state of shard migration. Only the log and a restore may change it.
+func (s *Store) Shards() *sharding.State { return s.shards }
+
+// Sharded reports whether the group belongs to a sharded cluster.
+func (s *Store) Sharded() bool { return s.shards.Group() != 0 }
+
+// Converted reports whether the group formed as a plain one, and is sharded now.
+func (s *Store) Converted() bool { return s.shards.Shardmasters() != nil }
+
+// Shardmasters returns the addresses that a converted group has got with its conversion, or nil.
+func (s *Store) Shardmasters() []string { return slices.Clone(s.shards.Shardmasters()) }
+
+// Migration returns the progress of the group's shard migrations. A plain group has the zero Migration.
+func (s *Store) Migration() Migration { return s.shards.Migration() }
+
+// Untouched returns a function that reports whether it is certain that no command in this group has ever changed a key. It is
+// for tools that lack the first log of a young group, and is valid until the next command.
+func (s *Store) Untouched() func(key []byte) bool {
+	return s.space.Untouched(func(id shard.ID) bool { return s.shards.ShardState(id) >= Held })
+}
+
+// NextBatch returns the first shard and the size of the batch that a freeze would take now, for some bytes.
+func (s *Store) NextBatch(of Departure, bytes int64) (first shard.ID, size ShardSize) {
+	return s.shards.NextBatch(of, bytes, s.level)
+}
+
+// ErrUnreadableShards is the error of a chunk that this member cannot read now, although it has the batch.
+var ErrUnreadableShards = sharding.ErrUnreadable
+
+// BeginAnew turns the store of a survivor into the first state of a new group. The old group may have
+// exchanged shards with others since. So the new one starts detached.
+func (s *Store) BeginAnew() {
+	s.ForgetOrigins()
+	s.caches.reads.forget()
+	s.shards.BeginAnew(s.logTime)
+}
 
 // shardHost is the [sharding.Host] of a store.
 type shardHost struct {

@@ -123,7 +123,7 @@ func TestShardsMoveBetweenFullMembers(t *testing.T) {
 	for reply == stepDone {
 		chunk, err := outgoing.Chunk(to.Store.Migration().Incoming[0].Cursor, chunkBytes)
 		require.NoError(t, err)
-		reply = to.Apply(kv.AppendInstall(nil, 2, 1, chunk))
+		reply = to.Apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk))
 	}
 	require.Regexp(t, "^-OOM", reply)
 	require.Less(t, to.Store.Memory(), int64(limit+limit/4+2*chunkBytes))

@@ -388,13 +388,13 @@ func TestShardsOnTheirWaySpill(t *testing.T) {
 		}
 		chunk, err := batch.Chunk(to.Store.Migration().Incoming[0].Cursor, limit)
 		require.NoError(t, err)
-		require.Equal(t, "+OK\r\n", to.Apply(kv.AppendInstall(nil, 2, 1, chunk)))
+		require.Equal(t, "+OK\r\n", to.Apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 		to.spill()
 		require.Equal(t, cold.Calm, to.Store.Values().Pressure())
 		to.restart()
 	}
 	require.Equal(t, want, to.Store.Image().DataDigest())
-	from.Apply(kv.AppendRelease(nil, 2, 2))
+	from.Apply(kv.MigrationFormat.AppendRelease(nil, 2, 2))
 	from.spill()
 	require.Zero(t, from.stats().Spillable)
 	require.Zero(t, from.disk.Uses.Load())

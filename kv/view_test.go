@@ -157,7 +157,7 @@ func TestConcurrentReadersOfMigrations(t *testing.T) {
 		}
 		readers := append(imageReaders(a.store.Image(), keysOf(t, a)), imageReaders(b.store.Image(), keysOf(t, b))...)
 		readBeside(t, append(readers, chunk), func() {
-			require.Equal(t, "+OK\r\n", b.apply(kv.AppendInstall(nil, 2, 1, []byte(chunk()))))
+			require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, []byte(chunk()))))
 			a.mustDo(everyType("{a}", round)...)
 			b.mustDo(everyType("{b}", round)...)
 			a.mustDo(once(kv.NewSessionID(epoch, 1), 1+round, "{a}n", "INCR {a}n"))

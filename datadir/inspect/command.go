@@ -154,7 +154,7 @@ func (d *describer) command(encoded []byte) Command {
 	}
 	if kv.IsMigration(encoded) {
 		c.Name = "MIGRATION"
-		if h, err := kv.ReadMigration(encoded); err != nil {
+		if h, err := kv.MigrationFormat.Describe(encoded); err != nil {
 			c.Problem = err.Error()
 		} else {
 			c.Args, c.converts = words(describeMigration(&h)), h.Shardmasters != nil

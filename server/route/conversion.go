@@ -112,7 +112,7 @@ func (rt *Router) Convert(shardmasters []string) (refusal string) {
 	} else if err := rt.checkReaddress(ctx, shardmasters, &st); err != nil {
 		refusal = "ERR " + err.Error()
 	} else if !slices.Equal(st.stored, shardmasters) {
-		refusal = rt.execute(kv.AppendShardmasters(nil, shardmasters))
+		refusal = rt.execute(kv.MigrationFormat.AppendShardmasters(nil, shardmasters))
 	}
 	if refusal != "" {
 		return refusal
@@ -153,7 +153,7 @@ func (rt *Router) convertPlain(ctx context.Context, shardmasters, obstacles []st
 			return refusal
 		}
 	}
-	refusal = rt.execute(kv.AppendConvert(nil, first, shardmasters))
+	refusal = rt.execute(kv.MigrationFormat.AppendConvert(nil, first, shardmasters))
 	if refusal == "" {
 		rt.node.Logger().Info("the group is now the first one of a sharded cluster", "shardmasters", strings.Join(shardmasters, ","))
 	}

@@ -19,7 +19,7 @@ import (
 // The keys of a frozen batch never change, so any member that has it may answer, even for
 // different parts. Only the leader freezes a batch.
 func (rt *Router) Pull(dst []byte, free *kv.ShardSize, heir bool, level release.Level, lineage, config uint64, to shard.GroupID, cursor []byte, limit, offset int64) (out []byte, refusal string) {
-	batch, err := kv.CursorBatch(cursor)
+	batch, err := kv.MigrationFormat.CursorBatch(cursor)
 	if err != nil {
 		return dst, "ERR " + err.Error()
 	}

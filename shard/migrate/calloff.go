@@ -74,7 +74,7 @@ func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 		c.starved = false
 		c.ask.at = 0
 	}
-	at, _ := kv.CursorBatch(in.Cursor) // the state has only valid cursors
+	at, _ := kv.MigrationFormat.CursorBatch(in.Cursor) // the state has only valid cursors
 	if c.arrival.Heir || c.floor != 0 && at >= c.floor {
 		c.ordered = false
 		c.floor = 0
@@ -101,7 +101,7 @@ func (m *Mover) stepCallOff(c *callOff, in kv.Incoming, servers []string) {
 		c.ordered = frozen && c.ordered
 		if c.ordered {
 			c.floor = uint32(v.Int)
-			m.propose(kv.AppendCallOff(nil, in.Config, in.From.ID, c.floor))
+			m.propose(kv.MigrationFormat.AppendCallOff(nil, in.Config, in.From.ID, c.floor))
 		}
 	}, word("DISKV.THAW"), number(in.Config), number(in.From.ID), number(in.To), number(m.state.Config.Lineage), number(uint64(told.Floor)), told.Awaited)
 }
@@ -127,7 +127,7 @@ func (m *Mover) AnswerThaw(store *kv.Store, args [][]byte) []byte {
 	case h.Config == nil || h.Config.Num < config || departs && next < told.Floor:
 		return resp.AppendError(nil, CodeNotYet+" this member lags")
 	case store.Shards().Thaws(config, to, told):
-		m.propose(kv.AppendThaw(nil, config, to, told))
+		m.propose(kv.MigrationFormat.AppendThaw(nil, config, to, told))
 		return resp.AppendError(nil, CodeNotYet+" the shards are still frozen")
 	case !departs:
 		next = 0
@@ -142,7 +142,7 @@ func (m *Mover) Withholds(batch *kv.Outgoing, config uint64, to shard.GroupID, l
 		return false
 	}
 	if leading {
-		m.propose(kv.AppendSeal(nil, config, to))
+		m.propose(kv.MigrationFormat.AppendSeal(nil, config, to))
 	}
 	return true
 }

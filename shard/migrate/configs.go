@@ -92,11 +92,11 @@ func (m *Mover) catchUp() {
 	switch {
 	case !m.trusted():
 	case at == m.standing.newest:
-		m.propose(kv.AppendAttach(nil, at))
+		m.propose(kv.MigrationFormat.AppendAttach(nil, at))
 		m.repeatAfter(&m.config, m.opts.PollInterval)
 	case at+1 < m.standing.oldest:
 		m.queryConfig(m.standing.oldest, func(c *shard.Config) {
-			m.propose(kv.AppendJump(nil, c))
+			m.propose(kv.MigrationFormat.AppendJump(nil, c))
 			m.repeatAfter(&m.config, m.opts.PollInterval)
 		})
 	default:
@@ -135,6 +135,6 @@ func (m *Mover) takeConfig(c, previous *shard.Config) {
 	m.repeatAfter(&m.config, m.opts.PollInterval)
 	m.blocked = !m.state.CanTake(c)
 	if !m.blocked {
-		m.propose(kv.AppendTakeConfig(nil, c, previous))
+		m.propose(kv.MigrationFormat.AppendTakeConfig(nil, c, previous))
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Conversion makes a plain group the only group of config 1 at the shardmasters. The group then
-// takes that config with [kv.AppendConvert], which cannot be undone and so comes last.
+// takes that config with the command of AppendConvert, which cannot be undone and so comes last.
 //
 //	for c.First() == nil {
 //		err := c.Answered(ask(c.Question())) // after an error, a new Conversion may begin again

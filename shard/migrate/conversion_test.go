@@ -39,7 +39,7 @@ func TestConversionContinuesAfterEveryStep(t *testing.T) {
 		}
 		first, err := w.prepare(10, addr(1), "added:1")
 		require.NoError(t, err)
-		require.Equal(t, "+OK\r\n", plain.apply(kv.AppendConvert(nil, first, []string{"m:1"})))
+		require.Equal(t, "+OK\r\n", plain.apply(kv.MigrationFormat.AppendConvert(nil, first, []string{"m:1"})))
 		plain.gone = false
 		w.join(1)
 		w.join(2)

@@ -111,7 +111,7 @@ func (m *Mover) proposeFreeze(f *freeze, d kv.Departure) {
 		f.at = m.now + pullBackoffMax
 		return
 	}
-	m.propose(kv.AppendFreeze(nil, f.config, f.to, f.batch, bytes))
+	m.propose(kv.MigrationFormat.AppendFreeze(nil, f.config, f.to, f.batch, bytes))
 	m.pace.sent.spend(bytes)
 	f.proposal = &freezeProposal{at: m.now, bytes: bytes, before: d}
 	f.at = m.now + effectTimeout

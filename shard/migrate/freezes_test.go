@@ -22,6 +22,6 @@ func TestNoBatchIsFrozenForAGroupOfALowerLevel(t *testing.T) {
 	require.Empty(t, m.Step(0, true, 1, state).Propose)
 	require.Contains(t, m.Problem(), "wanted at feature level 0.7 and this group has 0.8")
 	m.Wanted(release.Current, 5, 2, 0, 0)
-	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, m.Step(1, true, 1, state).Propose)
+	require.Equal(t, [][]byte{kv.MigrationFormat.AppendFreeze(nil, 5, 2, 0, 77)}, m.Step(1, true, 1, state).Propose)
 	require.Empty(t, m.Problem())
 }

@@ -279,7 +279,7 @@ func (w *world) answer(req migrate.Request) resp.Value {
 			if g.store.Shards().Foreign(num(6)) {
 				return fail("ERR another lineage")
 			}
-			batch, err := kv.CursorBatch([]byte(args[3]))
+			batch, err := kv.MigrationFormat.CursorBatch([]byte(args[3]))
 			require.NoError(w.t, err)
 			out, ok := g.store.Shards().Outgoing(num(1), shard.GroupID(num(2)), batch)
 			waits := slices.ContainsFunc(h.Outgoing, func(d kv.Departure) bool {
@@ -506,14 +506,14 @@ func TestABatchIsFrozenWhenItIsWanted(t *testing.T) {
 	m.Wanted(release.Current, 4, 2, 0, 0)
 	require.Empty(t, proposed(1), "not the next one, and another config")
 	m.Wanted(release.Current, 5, 2, 0, 0)
-	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2))
+	require.Equal(t, [][]byte{kv.MigrationFormat.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2))
 	m.Wanted(release.Current, 5, 2, 0, 0)
 	require.Empty(t, proposed(3), "it is on its way")
-	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2+2*time.Second), "it was lost")
+	require.Equal(t, [][]byte{kv.MigrationFormat.AppendFreeze(nil, 5, 2, 0, 77)}, proposed(2+2*time.Second), "it was lost")
 	state.Outgoing[0].Batches, state.Outgoing[0].Waiting = 1, 5
 	require.Empty(t, proposed(10*time.Second), "it is done")
 	m.Wanted(release.Current, 5, 2, 1, 0)
-	require.Equal(t, [][]byte{kv.AppendFreeze(nil, 5, 2, 1, 77)}, proposed(11*time.Second))
+	require.Equal(t, [][]byte{kv.MigrationFormat.AppendFreeze(nil, 5, 2, 1, 77)}, proposed(11*time.Second))
 	m.Wanted(release.Current, 5, 2, 1, 0)
 	m.Step(12*time.Second, false, 1, state)
 	require.Empty(t, proposed(20*time.Second), "a follower drops its state")
@@ -532,7 +532,7 @@ func TestMigrationIsRateLimited(t *testing.T) {
 		for now := from; now < to; now += 10 * time.Millisecond {
 			m.Wanted(release.Current, 3, 2, uint32(state.Outgoing[0].Batches), 0)
 			for _, cmd := range m.Step(now, true, 1, state).Propose {
-				require.Equal(t, kv.AppendFreeze(nil, 3, 2, uint32(state.Outgoing[0].Batches), megabyte), cmd)
+				require.Equal(t, kv.MigrationFormat.AppendFreeze(nil, 3, 2, uint32(state.Outgoing[0].Batches), megabyte), cmd)
 				state.Outgoing[0].Batches++
 			}
 		}

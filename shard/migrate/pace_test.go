@@ -63,7 +63,7 @@ func (p pacedMove) run(t *testing.T) (r moveRecord) {
 	}
 	w.give(2)
 	for _, g := range w.groups {
-		g.apply(kv.AppendTakeConfig(nil, w.configs[len(w.configs)-1], nil))
+		g.apply(kv.MigrationFormat.AppendTakeConfig(nil, w.configs[len(w.configs)-1], nil))
 		g.mover = migrate.New(migrate.Options{Group: g.id})
 	}
 	var events []flight
@@ -71,7 +71,7 @@ func (p pacedMove) run(t *testing.T) (r moveRecord) {
 	var answer func(migrate.Request)
 	answer = func(req migrate.Request) {
 		size, _ := strconv.Atoi(string(req.Args[4]))
-		batch, _ := kv.CursorBatch(req.Args[3])
+		batch, _ := kv.MigrationFormat.CursorBatch(req.Args[3])
 		config := source.store.Migration().Config.Num
 		frozen, ok := source.store.Shards().Outgoing(config, 2, batch)
 		if !ok {
@@ -209,8 +209,8 @@ func TestAWantedBatchIsPulledDespiteTheDebtOfAnotherStream(t *testing.T) {
 	require.Equal(t, "+OK\r\n", source.command("SET", "key", strings.Repeat("x", 32*kib)))
 	w.give(2)
 	config := w.configs[len(w.configs)-1]
-	source.apply(kv.AppendTakeConfig(nil, config, nil))
-	source.apply(kv.AppendFreeze(nil, config.Num, 2, 0, mib))
+	source.apply(kv.MigrationFormat.AppendTakeConfig(nil, config, nil))
+	source.apply(kv.MigrationFormat.AppendFreeze(nil, config.Num, 2, 0, mib))
 	frozen, _ := source.store.Shards().Outgoing(config.Num, 2, 0)
 	chunk, err := frozen.Chunk(nil, mib)
 	require.NoError(t, err)

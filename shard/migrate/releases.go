@@ -103,7 +103,7 @@ func (m *Mover) freezeForfeited(r *pendingRelease, batch int) {
 	m.askStanding(&r.ask, r.to, 0, func(st standing, _ bool) {
 		m.repeatAfter(&r.ask, standingInterval)
 		if m.trusted() && st.state == standingForfeited {
-			m.propose(kv.AppendFreeze(nil, r.config, r.to, uint32(batch), math.MaxInt64))
+			m.propose(kv.MigrationFormat.AppendFreeze(nil, r.config, r.to, uint32(batch), math.MaxInt64))
 		}
 	})
 }
@@ -114,6 +114,6 @@ func (m *Mover) settledAt(r *pendingRelease, settled uint64) {
 		m.backOff(&r.ask, releaseBackoffMin, releaseBackoffMax)
 		return
 	}
-	m.propose(kv.AppendRelease(nil, r.config, r.to))
+	m.propose(kv.MigrationFormat.AppendRelease(nil, r.config, r.to))
 	m.repeatAfter(&r.ask, effectTimeout)
 }

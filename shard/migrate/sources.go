@@ -36,7 +36,7 @@ func (m *Mover) stepSearch(s *stream, in *kv.Incoming) {
 	case config != 0:
 		m.askConfig(&s.search, config)
 	default:
-		m.propose(kv.AppendRedirect(nil, in.Config, in.From.ID, in.To, sources))
+		m.propose(kv.MigrationFormat.AppendRedirect(nil, in.Config, in.From.ID, in.To, sources))
 		m.repeatAfter(&s.search.ask, effectTimeout)
 	}
 }

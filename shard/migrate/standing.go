@@ -115,7 +115,7 @@ func (m *Mover) diagnose() string {
 // retire stops the group from serving, because another one has replaced it.
 func (m *Mover) retire() {
 	if !m.state.Detached && m.due(&m.config) {
-		m.propose(kv.AppendDetach(nil))
+		m.propose(kv.MigrationFormat.AppendDetach(nil))
 		m.repeatAfter(&m.config, effectTimeout)
 	}
 }

@@ -116,7 +116,9 @@ func (m *Mover) mayPull(s *stream) bool {
 }
 
 // betweenBatches reports whether the next question of a stream is for a new batch.
-func (s *stream) betweenBatches() bool { return len(s.parts) == 0 && kv.StartsBatch(s.next) }
+func (s *stream) betweenBatches() bool {
+	return len(s.parts) == 0 && kv.MigrationFormat.StartsBatch(s.next)
+}
 
 // is reports whether s belongs to an entry of the group's state.
 func (s *stream) is(in kv.Incoming) bool {
@@ -151,7 +153,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 	if offset == 0 {
 		s.chunkBytes = m.pace.chunkBytes(m.opts.ChunkBytes, s.batch.bytes, s.latency)
 		s.askedAt = m.now
-		s.wanting = kv.StartsBatch(start)
+		s.wanting = kv.MigrationFormat.StartsBatch(start)
 	}
 	args := [][]byte{word("DISKV.PULL"), number(s.config), number(s.to), start, number(s.chunkBytes), number(offset), number(m.state.Config.Lineage)}
 	args = append(args, number(int(m.level)))
@@ -197,7 +199,7 @@ func (m *Mover) pull(s *stream, servers []string) {
 		if offset > 0 {
 			chunk, s.parts = append(s.parts, part...), nil
 		}
-		head, err := kv.ReadChunkHead(chunk)
+		head, err := kv.MigrationFormat.ReadChunkHead(chunk)
 		if err != nil || head.Config != s.config || head.From != s.from || head.To != s.to || !bytes.Equal(head.Start, start) {
 			m.backOff(&s.ask, pullBackoffMax, effectTimeout)
 			return
@@ -209,11 +211,11 @@ func (m *Mover) pull(s *stream, servers []string) {
 			return
 		}
 		m.repeatAfter(&s.ask, 0)
-		if kv.StartsBatch(start) {
+		if kv.MigrationFormat.StartsBatch(start) {
 			s.wanting = false
 			s.batch = batchProgress{askedAt: s.askedAt, arrivedAt: m.now}
 		}
-		if !m.sharing() || !kv.StartsBatch(start) {
+		if !m.sharing() || !kv.MigrationFormat.StartsBatch(start) {
 			m.install(s, chunk, &head, clock)
 			return
 		}
@@ -241,9 +243,9 @@ func (m *Mover) check(chunk []byte) error {
 // install proposes the next chunk of a stream.
 func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead, clock sourceClock) {
 	if clock.logTime != 0 {
-		kv.RedateChunk(chunk, clock.logTime+int64(m.now-clock.heardAt))
+		kv.MigrationFormat.RedateChunk(chunk, clock.logTime+int64(m.now-clock.heardAt))
 	}
-	m.propose(kv.AppendInstall(nil, s.config, s.from, chunk))
+	m.propose(kv.MigrationFormat.AppendInstall(nil, s.config, s.from, chunk))
 	if len(s.proposed) == 0 {
 		s.movedAt = m.now
 	}
@@ -252,7 +254,7 @@ func (m *Mover) install(s *stream, chunk []byte, head *kv.ChunkHead, clock sourc
 	s.batch.bytes += int64(len(chunk))
 	m.disk.recent += int64(len(chunk))
 	m.pace.received.spend(int64(len(chunk)))
-	if kv.StartsBatch(s.next) {
+	if kv.MigrationFormat.StartsBatch(s.next) {
 		s.ask.at = m.pace.restUntil(m.now, s.batch.askedAt, m.now-s.batch.arrivedAt, s.batch.bytes)
 		s.batch = batchProgress{}
 	}
@@ -301,5 +303,5 @@ func (m *Mover) restartStream(s *stream, servers []string) {
 		all := []shard.Range{{Last: shard.Count - 1}}
 		sources = []kv.Source{{Config: s.config, From: shard.Group{ID: s.from, Servers: servers}, To: s.to, Shards: all}}
 	}
-	m.propose(kv.AppendRedirect(nil, s.config, s.from, s.to, sources))
+	m.propose(kv.MigrationFormat.AppendRedirect(nil, s.config, s.from, s.to, sources))
 }

@@ -183,7 +183,7 @@ func (n *node) proposeStray() {
 	case m.config != nil && n.dice.chance(0.3):
 		if next := m.config.Num + 1 + uint64(n.dice.IntN(2)); next < uint64(len(w.moves.configs)) {
 			w.mark("cluster: stray proposal")
-			n.rep.Propose(nil, kv.AppendTakeConfig(nil, w.moves.configs[next], nil))
+			n.rep.Propose(nil, kv.MigrationFormat.AppendTakeConfig(nil, w.moves.configs[next], nil))
 		}
 	case len(w.proposed) > 0:
 		w.mark("cluster: stray proposal")
@@ -261,7 +261,7 @@ func (n *node) pull(m *machine, args [][]byte, reply func([]byte), fail func(str
 	to, _ := resp.ParseInt(args[2])
 	limit, _ := resp.ParseInt(args[4])
 	level := release.Level(must(strconv.Atoi(string(args[7]))))
-	batch := must(kv.CursorBatch(args[3]))
+	batch := must(kv.MigrationFormat.CursorBatch(args[3]))
 	frozen, ok := m.store.Shards().Outgoing(uint64(config), shard.GroupID(to), batch)
 	waits := m.store.Shards().MayFreeze(uint64(config), shard.GroupID(to), batch)
 	withheld := false

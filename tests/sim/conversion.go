@@ -98,7 +98,7 @@ func (c *conversion) step(n *node, steps *migrate.Conversion, again func()) {
 		return
 	}
 	if first := steps.First(); first != nil {
-		command := kv.AppendConvert(nil, first, []string{"masters:1"})
+		command := kv.MigrationFormat.AppendConvert(nil, first, []string{"masters:1"})
 		w.proposed = append(w.proposed, command) // for late repetitions
 		n.put(func(r *replica.Replica) { r.Propose(nil, command) })
 		again()

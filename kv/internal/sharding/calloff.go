@@ -21,19 +21,19 @@ import (
 
 // AppendCallOff appends the command that makes a group skip the batches below floor in the stream from another group.
 // The reply is OK or CodeStaleChunk.
-func AppendCallOff(dst []byte, config uint64, from shard.GroupID, floor uint32) []byte {
+func (Format) AppendCallOff(dst []byte, config uint64, from shard.GroupID, floor uint32) []byte {
 	return binary.LittleEndian.AppendUint32(appendStream(dst, kindCallOff, config, from), floor)
 }
 
 // AppendThaw appends the command that returns frozen shards to service. The arrival must come from an applied state of
 // the target. The reply is OK, even if there is nothing to thaw.
-func AppendThaw(dst []byte, config uint64, to shard.GroupID, a Arrival) []byte {
+func (Format) AppendThaw(dst []byte, config uint64, to shard.GroupID, a Arrival) []byte {
 	dst = binary.LittleEndian.AppendUint32(appendStream(dst, kindThaw, config, to), a.Floor)
 	return wire.AppendBytes(dst, a.Awaited)
 }
 
 // AppendSeal appends the command that seals the present batches for a group. The reply is OK.
-func AppendSeal(dst []byte, config uint64, to shard.GroupID) []byte {
+func (Format) AppendSeal(dst []byte, config uint64, to shard.GroupID) []byte {
 	return appendStream(dst, kindSeal, config, to)
 }
 
@@ -79,8 +79,8 @@ func (s *State) callOff(config uint64, from shard.GroupID, floor uint32) (refusa
 		return fmt.Sprintf("%s this group has no stream of its own from group %d in config %d", CodeStaleChunk, from, config)
 	}
 	in := &s.incoming[i]
-	at, _ := CursorBatch(in.cursor) // the state has only valid cursors
-	if BatchIndex(floor) <= BatchIndex(at) || len(in.cursor) > 0 && !sameIncarnation(at, floor) {
+	at, _ := readCursor(in.cursor) // the state has only valid cursors
+	if BatchIndex(floor) <= BatchIndex(at.batch) || len(in.cursor) > 0 && !sameIncarnation(at.batch, floor) {
 		return fmt.Sprintf("%s the stream of config %d from group %d is not before batch %d", CodeStaleChunk, config, from, floor)
 	}
 	s.dropPartial(in)
@@ -96,7 +96,7 @@ func (s *State) returns(o *Outgoing, id shard.ID, a *Arrival) bool {
 	return skipped && !o.sealed && s.states[id] < Held
 }
 
-// Thaws reports whether the command of [AppendThaw] would return a shard to service.
+// Thaws reports whether the command of [Format.AppendThaw] would return a shard to service.
 func (s *State) Thaws(config uint64, to shard.GroupID, a Arrival) bool {
 	first, end := s.batches(config, to)
 	for _, o := range s.outgoing[first:end] {

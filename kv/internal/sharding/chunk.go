@@ -32,7 +32,7 @@ const MaxChunkBytes = command.HardMaxValue + MaxChunk
 //	4   config    8 bytes: number of the config that moves the shards
 //	12  from      8 bytes: group
 //	20  to        8 bytes: group
-//	28  log time  8 bytes: log time of the source at the freeze, ns; see [Redate]
+//	28  log time  8 bytes: log time of the source at the freeze, ns; see [Format.RedateChunk]
 //	36  sessions  8 bytes: session time of the source at the freeze, ns
 //	    start     u32 + bytes: cursor of this chunk
 //	    next      u32 + bytes: cursor of the next chunk
@@ -138,13 +138,13 @@ func (p position) size() int {
 }
 
 // CursorBatch returns the number of the batch of a cursor.
-func CursorBatch(cursor []byte) (uint32, error) {
+func (Format) CursorBatch(cursor []byte) (uint32, error) {
 	p, err := readCursor(cursor)
 	return p.batch, err
 }
 
 // StartsBatch reports whether a cursor is at the start of a batch.
-func StartsBatch(cursor []byte) bool {
+func (Format) StartsBatch(cursor []byte) bool {
 	p, err := readCursor(cursor)
 	return err == nil && p.kind == atStart
 }
@@ -194,7 +194,7 @@ func readCursor(cursor []byte) (position, error) {
 type ChunkHead struct {
 	Config   uint64
 	From, To shard.GroupID
-	LogTime  int64 // log time of the source at the freeze or later, in ns; see [Redate]
+	LogTime  int64 // log time of the source at the freeze or later, in ns; see [Format.RedateChunk]
 	// SessionTime is the session time of the source at the freeze; see
 	// [session.Table].
 	SessionTime int64
@@ -271,9 +271,15 @@ func ReadChunk(chunk []byte) (ChunkHead, []byte, error) {
 	return h, entries, nil
 }
 
-// Redate puts a later log time of its source into a valid chunk. The target gives each key the time to live that it had at that time,
+// ReadChunkHead verifies a chunk and returns its head.
+func (Format) ReadChunkHead(chunk []byte) (ChunkHead, error) {
+	h, _, err := ReadChunk(chunk)
+	return h, err
+}
+
+// RedateChunk puts a later log time of its source, in ns, into a valid chunk. The target gives each key the time to live that it had at that time,
 // so the keys age on their way.
-func Redate(chunk []byte, logTime int64) {
+func (Format) RedateChunk(chunk []byte, logTime int64) {
 	const logTimeAt = 28
 	if logTime <= int64(binary.LittleEndian.Uint64(chunk[logTimeAt:])) {
 		return

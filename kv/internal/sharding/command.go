@@ -94,6 +94,9 @@ const (
 	maxSetupChanges = 1 << 20
 )
 
+// Format encodes and decodes commands, chunks and cursors for the leaders and the tools. Like [binary.LittleEndian], it has no state.
+type Format struct{}
+
 func appendCommand(dst []byte, kind byte) []byte { return append(dst, commandVersion, kind, 0, 0) }
 
 // appendStream begins a command on the stream of a config from or to another group.
@@ -110,7 +113,7 @@ func appendStream(dst []byte, kind byte, config uint64, other shard.GroupID) []b
 // configs. It refuses a previous config in which it owned a shard.
 //
 // The reply is OK or CodeStaleConfig.
-func AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
+func (Format) AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
 	dst = appendCommand(dst, kindTake)
 	dst = wire.AppendBytes(dst, config.Append(nil))
 	if previous == nil {
@@ -122,7 +125,7 @@ func AppendTakeConfig(dst []byte, config, previous *shard.Config) []byte {
 // AppendInstall appends the command that installs the next chunk of the stream
 // from a group with a config. The reply is OK, CodeStaleChunk, CodeBadChunk, or
 // an OOM error if the group has no room.
-func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) []byte {
+func (Format) AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) []byte {
 	return wire.AppendBytes(appendStream(dst, kindInstall, config, from), chunk)
 }
 
@@ -133,7 +136,7 @@ func AppendInstall(dst []byte, config uint64, from shard.GroupID, chunk []byte) 
 // total size is about the given number of bytes, or the size of all sessions if
 // that is larger. Every batch also carries the sessions. Batch numbers start at
 // 0. The reply is OK or CodeStaleFreeze.
-func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, bytes int64) []byte {
+func (Format) AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, bytes int64) []byte {
 	dst = appendStream(dst, kindFreeze, config, to)
 	dst = binary.LittleEndian.AppendUint32(dst, batch)
 	return binary.LittleEndian.AppendUint64(dst, uint64(bytes))
@@ -142,7 +145,7 @@ func AppendFreeze(dst []byte, config uint64, to shard.GroupID, batch uint32, byt
 // AppendRelease appends the command that drops the shards kept for a group
 // since a config. It may be proposed only after that group has installed all of
 // them. The reply is OK, even if there is nothing to drop, or CodeTooEarly.
-func AppendRelease(dst []byte, config uint64, to shard.GroupID) []byte {
+func (Format) AppendRelease(dst []byte, config uint64, to shard.GroupID) []byte {
 	return appendStream(dst, kindRelease, config, to)
 }
 
@@ -161,7 +164,7 @@ type Source struct {
 // shards at once, empty.
 //
 // The reply is OK, CodeStaleChunk or CodeStaleConfig.
-func AppendRedirect(dst []byte, config uint64, from, to shard.GroupID, sources []Source) []byte {
+func (Format) AppendRedirect(dst []byte, config uint64, from, to shard.GroupID, sources []Source) []byte {
 	dst = appendStream(dst, kindRedirect, config, from)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(to))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(sources)))
@@ -207,12 +210,12 @@ func readSources(r *wire.Reader) []Source {
 // AppendDetach appends the command that ends the service of a group because
 // another one has taken its place. Either the shardmasters gave up its shards,
 // or the group began anew elsewhere. The reply is OK.
-func AppendDetach(dst []byte) []byte { return appendCommand(dst, kindDetach) }
+func (Format) AppendDetach(dst []byte) []byte { return appendCommand(dst, kindDetach) }
 
 // AppendAttach appends the command that lets a detached group serve the shards
 // of its config. The shardmasters have confirmed that this config is the newest
 // one. The reply is OK or CodeStaleConfig.
-func AppendAttach(dst []byte, config uint64) []byte {
+func (Format) AppendAttach(dst []byte, config uint64) []byte {
 	return binary.LittleEndian.AppendUint64(appendCommand(dst, kindAttach), config)
 }
 
@@ -220,21 +223,21 @@ func AppendAttach(dst []byte, config uint64) []byte {
 // Every group has installed all its shards of that config, and the shardmasters
 // keep no earlier one. The group keeps the shards that it holds and owns there.
 // The reply is OK or CodeStaleConfig.
-func AppendJump(dst []byte, config *shard.Config) []byte {
+func (Format) AppendJump(dst []byte, config *shard.Config) []byte {
 	return wire.AppendBytes(appendCommand(dst, kindJump), config.Append(nil))
 }
 
 // AppendConvert appends the command that turns a plain group into the first group of a sharded
 // cluster. first is config 1 of the shardmasters, which gives every shard to this group. The reply
 // is OK, also for a repetition, or an error.
-func AppendConvert(dst []byte, first *shard.Config, shardmasters []string) []byte {
+func (Format) AppendConvert(dst []byte, first *shard.Config, shardmasters []string) []byte {
 	dst = wire.AppendBytes(appendCommand(dst, KindConvert), first.Append(nil))
 	return shard.AppendServers(dst, shardmasters)
 }
 
 // AppendShardmasters appends the command that gives a converted group new addresses of its
 // shardmasters. The reply is OK, or an error in any other group.
-func AppendShardmasters(dst []byte, addresses []string) []byte {
+func (Format) AppendShardmasters(dst []byte, addresses []string) []byte {
 	return shard.AppendServers(appendCommand(dst, kindShardmasters), addresses)
 }
 
@@ -398,7 +401,7 @@ var names = map[byte]string{
 }
 
 // Describe decodes a command for a tool.
-func Describe(command []byte) (MigrationCommand, error) {
+func (Format) Describe(command []byte) (MigrationCommand, error) {
 	r := wire.NewReader(command)
 	c := Command{Kind: readKind(r)}
 	name, named := names[c.Kind]

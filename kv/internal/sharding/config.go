@@ -151,7 +151,7 @@ func (s *State) setShardmasters(addresses []string) (refusal string) {
 	return ""
 }
 
-// Convert executes the command of [AppendConvert]: it gives a plain group the ownership of all shards. The
+// Convert executes the command of [Format.AppendConvert]: it gives a plain group the ownership of all shards. The
 // keys stay where they are. obstacles are the reasons why the rest of the state does not allow that.
 // converted is false after a refusal, and for a repetition.
 func (s *State) Convert(c *Command, obstacles []string) (converted bool, refusal string) {

@@ -32,7 +32,7 @@ func compareWays(a, b way) int {
 type incoming struct {
 	way
 	giver shard.Group // the source, as in the previous config
-	// redirected marks a stream that [AppendRedirect] has restarted. It may
+	// redirected marks a stream that [Format.AppendRedirect] has restarted. It may
 	// also contain shards for other groups.
 	redirected bool
 	floor      uint32   // see [Arrival]

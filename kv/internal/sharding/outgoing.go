@@ -150,7 +150,7 @@ func (s *State) release(config uint64, to shard.GroupID) (refusal string) {
 
 // ChunkAt returns the part of the stream after a cursor, for a group with a feature level.
 // The cursor is empty or the Next of an earlier chunk of the stream, and it must be in this batch
-// ([CursorBatch]). The chunk has at most limit bytes and at most [MaxChunk], unless a single entry has more.
+// ([Format.CursorBatch]). The chunk has at most limit bytes and at most [MaxChunk], unless a single entry has more.
 // A long string takes several chunks, and a chunk ends early if it has many entries of collections.
 //
 // The stream of a batch begins with the sessions, by id. The shards follow,

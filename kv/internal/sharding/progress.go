@@ -31,7 +31,7 @@ func (h *Migration) CanTake(next *shard.Config) bool {
 }
 
 // Incoming is a stream of shards from another group. The present config moves
-// them here, or [AppendRedirect] has redirected the stream.
+// them here, or [Format.AppendRedirect] has redirected the stream.
 type Incoming struct {
 	Config uint64
 	From   shard.Group   // with its newest known addresses

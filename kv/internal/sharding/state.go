@@ -138,7 +138,7 @@ type Facts struct {
 
 func (f Facts) now() int64 { return f.LogTime / nanosPerMilli }
 
-// Apply executes a command of a sharded group, except those of [AppendPayload] and [AppendConvert]. It
+// Apply executes a command of a sharded group, except those of [AppendPayload] and [Format.AppendConvert]. It
 // returns the error reply or nothing, and the work beyond one pass over all shards.
 func (s *State) Apply(c *Command, f Facts) (refusal string, work int64) {
 	switch c.Kind {

@@ -197,7 +197,7 @@ func TestToyMigratesToAGroupWithItsLevel(t *testing.T) {
 	outgoing, _ := from.Store.Shards().Outgoing(2, 2, 0)
 	chunk, err := outgoing.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	require.Contains(t, to.Apply(kv.AppendInstall(nil, 2, 1, chunk)), "the type needs feature level")
+	require.Contains(t, to.Apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)), "the type needs feature level")
 
 	current(to).Pull(from, 4000)
 	requireToys(to)

@@ -40,7 +40,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 		w.config.Owner[id] = shard.GroupID(1 + id/2000%3)
 	}
 	for id := range w.stores {
-		w.apply(id, kv.AppendTakeConfig(nil, w.config, nil))
+		w.apply(id, kv.MigrationFormat.AppendTakeConfig(nil, w.config, nil))
 	}
 	for i := range 200 {
 		w.keys = append(w.keys, fmt.Sprintf("{%d}%d", i%40, i))
@@ -78,14 +78,14 @@ func (w *world) move() {
 	next.Num++
 	w.config = &next
 	for id := range w.stores {
-		w.apply(id, kv.AppendTakeConfig(nil, w.config, nil))
+		w.apply(id, kv.MigrationFormat.AppendTakeConfig(nil, w.config, nil))
 	}
-	w.apply(from, kv.AppendFreeze(nil, next.Num, to, 0, 1<<30))
+	w.apply(from, kv.MigrationFormat.AppendFreeze(nil, next.Num, to, 0, 1<<30))
 	batch, _ := w.stores[from].Shards().Outgoing(next.Num, to, 0)
 	chunk, err := batch.ChunkAt(release.Current, nil, kv.MaxChunk)
 	require.NoError(w.t, err)
-	w.apply(to, kv.AppendInstall(nil, next.Num, from, chunk))
-	w.apply(from, kv.AppendRelease(nil, next.Num, to))
+	w.apply(to, kv.MigrationFormat.AppendInstall(nil, next.Num, from, chunk))
+	w.apply(from, kv.MigrationFormat.AppendRelease(nil, next.Num, to))
 }
 
 func (w *world) execute(args [][]byte) resp.Value {

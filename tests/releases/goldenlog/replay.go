@@ -59,7 +59,7 @@ func differs(what string, recorded, got any) error {
 }
 
 func describe(entry []byte) string {
-	if m, err := kv.ReadMigration(entry); err == nil {
+	if m, err := kv.MigrationFormat.Describe(entry); err == nil {
 		return "the migration command " + m.Name
 	}
 	c, err := kv.DecodeCommand(entry)

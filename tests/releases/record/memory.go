@@ -93,14 +93,14 @@ func recordReserves(r *recorder) {
 
 	c := configs([]shard.GroupID{1}, []shard.GroupID{2})
 	one, two := newRecorder(r.chapter, r.seen, 1), newRecorder(r.chapter, r.seen, 2)
-	one.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]))
 	one.repeat(200, "redis.call('set', '{t}' .. i, ('v'):rep(100))")
-	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
-	one.migrate(kv.AppendFreeze(nil, 2, 2, 0, 1<<30))
-	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil))
+	one.migrate(kv.MigrationFormat.AppendFreeze(nil, 2, 2, 0, 1<<30))
+	two.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], c[1]))
 	out, _ := one.machine.Store.Shards().Outgoing(2, 2, 0)
 	for range 2 {
-		two.limitEdge(kv.AppendInstall(nil, 2, 1, must(out.Chunk(two.machine.Store.Migration().Incoming[0].Cursor, 6000))))
+		two.limitEdge(kv.MigrationFormat.AppendInstall(nil, 2, 1, must(out.Chunk(two.machine.Store.Migration().Incoming[0].Cursor, 6000))))
 	}
 }
 

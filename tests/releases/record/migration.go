@@ -30,7 +30,7 @@ func groupOf(id shard.GroupID) shard.Group {
 // migrate logs a migration command that must succeed, and its repetition.
 func (r *recorder) migrate(entry []byte) {
 	if reply := r.apply(entry); reply[0] != '+' {
-		log.Panicf("group %d refuses %+v: %s", r.next.Group, must(kv.ReadMigration(entry)), reply)
+		log.Panicf("group %d refuses %+v: %s", r.next.Group, must(kv.MigrationFormat.Describe(entry)), reply)
 	}
 	r.pass(time.Millisecond)
 	r.apply(entry)
@@ -41,36 +41,36 @@ func (r *recorder) migrate(entry []byte) {
 func (r *recorder) pull(from *recorder) {
 	for step := 0; len(r.machine.Store.Migration().Incoming) > 0; step++ {
 		in := r.machine.Store.Migration().Incoming[0]
-		batch := must(kv.CursorBatch(in.Cursor))
+		batch := must(kv.MigrationFormat.CursorBatch(in.Cursor))
 		out, frozen := from.machine.Store.Shards().Outgoing(in.Config, in.To, batch)
 		if !frozen {
-			from.apply(kv.AppendRelease(nil, in.Config, in.To))
-			from.migrate(kv.AppendFreeze(nil, in.Config, in.To, batch, 4000))
+			from.apply(kv.MigrationFormat.AppendRelease(nil, in.Config, in.To))
+			from.migrate(kv.MigrationFormat.AppendFreeze(nil, in.Config, in.To, batch, 4000))
 			from.mix(10)
 			continue
 		}
 		chunk := must(out.ChunkAt(r.chapter.Level, in.Cursor, 6000))
 		if step%4 == 1 {
-			r.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk[:len(chunk)-1]))
+			r.apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk[:len(chunk)-1]))
 			r.pass(time.Millisecond)
 			r.next.MemoryLimit = 1
-			r.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk))
+			r.apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk))
 			r.pass(time.Millisecond)
 			r.next.MemoryLimit = 0
 		}
-		r.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk))
-		r.apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk))
+		r.apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk))
+		r.apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk))
 		r.mix(5)
 	}
 }
 
 func recordMigration(plain *recorder) {
 	c := configs([]shard.GroupID{1}, []shard.GroupID{1, 2}, []shard.GroupID{2, 2}, []shard.GroupID{3, 2}, []shard.GroupID{3, 1})
-	plain.apply(kv.AppendTakeConfig(nil, c[1], c[0]))
+	plain.apply(kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]))
 	one, two, three := newRecorder(plain.chapter, plain.seen, 1), newRecorder(plain.chapter, plain.seen, 2), newRecorder(plain.chapter, plain.seen, 3)
 	two.next.LogTime -= int64(5 * time.Minute)
 	one.expect("-"+kv.CodeWrongShard, "GET a")
-	one.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]))
 	one.mix(800)
 	one.mixTemplates(100, jsonTemplates+filterTemplates)
 	one.repeat(200, "redis.call('hset', '{t}large', i, ('v'):rep(100))")
@@ -80,29 +80,29 @@ func recordMigration(plain *recorder) {
 	id := one.newSession(0)
 	one.once(id, 1, ":1", "INCR foo")
 
-	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
-	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
-	two.apply(kv.AppendTakeConfig(nil, c[3], nil))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil))
+	two.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], c[1]))
+	two.apply(kv.MigrationFormat.AppendTakeConfig(nil, c[3], nil))
 	two.pull(one)
-	one.migrate(kv.AppendRelease(nil, 2, 2))
+	one.migrate(kv.MigrationFormat.AppendRelease(nil, 2, 2))
 	one.once(id, 1, "-"+kv.CodeWrongShard, "INCR foo")
 	two.once(id, 1, ":1", "INCR foo")
 	two.once(id, 2, ":2", "INCR foo")
 	two.mix(300)
 
 	// Group 2 never fetches the shards of config 3, so group 3 gets them from group 1.
-	one.migrate(kv.AppendTakeConfig(nil, c[3], nil))
-	three.migrate(kv.AppendTakeConfig(nil, c[4], c[3]))
-	three.migrate(kv.AppendRedirect(nil, 4, 2, 3, []kv.Source{{Config: 3, From: groupOf(1), To: 2, Shards: []shard.Range{{First: 0, Last: 6000}}}}))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[3], nil))
+	three.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[4], c[3]))
+	three.migrate(kv.MigrationFormat.AppendRedirect(nil, 4, 2, 3, []kv.Source{{Config: 3, From: groupOf(1), To: 2, Shards: []shard.Range{{First: 0, Last: 6000}}}}))
 	three.pull(one)
 	three.mix(100)
 
 	three.next.Anew = true
 	three.mix(20)
-	three.migrate(kv.AppendJump(nil, c[5]))
-	three.migrate(kv.AppendAttach(nil, 5))
+	three.migrate(kv.MigrationFormat.AppendJump(nil, c[5]))
+	three.migrate(kv.MigrationFormat.AppendAttach(nil, 5))
 	three.mix(50)
-	two.migrate(kv.AppendDetach(nil))
+	two.migrate(kv.MigrationFormat.AppendDetach(nil))
 	two.mix(20)
 }
 
@@ -110,7 +110,7 @@ func recordMigration(plain *recorder) {
 func recordConversion(one *recorder) {
 	c := configs([]shard.GroupID{1}, []shard.GroupID{1, 2})
 	c[1].Groups = c[1].Groups[:1]
-	convert := kv.AppendConvert(nil, c[1], []string{"master:7378"})
+	convert := kv.MigrationFormat.AppendConvert(nil, c[1], []string{"master:7378"})
 	one.expect("+OK", "SET other v")
 	one.expect(":1", "MOVE other 3")
 	one.apply(convert)
@@ -119,12 +119,12 @@ func recordConversion(one *recorder) {
 	one.expect("*2", "DISKV.ACL SETUSER app on +get")
 	one.migrate(convert)
 	one.image()
-	one.migrate(kv.AppendShardmasters(nil, []string{"moved:7378"}))
+	one.migrate(kv.MigrationFormat.AppendShardmasters(nil, []string{"moved:7378"}))
 	one.mix(200)
 
 	two := newRecorder(one.chapter, one.seen, 2)
-	one.migrate(kv.AppendTakeConfig(nil, c[2], nil))
-	two.migrate(kv.AppendTakeConfig(nil, c[2], c[1]))
+	one.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], nil))
+	two.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[2], c[1]))
 	two.migrate(must(two.machine.Store.SetupCommand(one.machine.Store.Setup())))
 	two.pull(one)
 	one.expect("*2", "DISKV.ACL SETUSER later on +set")
@@ -138,7 +138,7 @@ func recordConversion(one *recorder) {
 func recordPipelines(plain *recorder) {
 	c := configs([]shard.GroupID{1, 2})
 	r := newRecorder(plain.chapter, plain.seen, 1)
-	r.migrate(kv.AppendTakeConfig(nil, c[1], c[0]))
+	r.migrate(kv.MigrationFormat.AppendTakeConfig(nil, c[1], c[0]))
 	for i := range 200 {
 		r.stamp.Follows = !r.oneIn(3)
 		r.add(words(r.pick("INCR", "INCR", "LPOP"), fmt.Sprint("key", i%7)))

@@ -290,7 +290,7 @@ func NewGroup(t *testing.T, id shard.GroupID) *Machine {
 // Take applies the next config.
 func (m *Machine) Take(config, previous *shard.Config) string {
 	m.T.Helper()
-	return m.Apply(kv.AppendTakeConfig(nil, config, previous))
+	return m.Apply(kv.MigrationFormat.AppendTakeConfig(nil, config, previous))
 }
 
 // everything is the size of a batch for all shards.
@@ -299,7 +299,7 @@ const everything = 1 << 40
 // Freeze freezes all remaining shards as one batch.
 func (m *Machine) Freeze(config uint64, to shard.GroupID, batch int) string {
 	m.T.Helper()
-	return m.Apply(kv.AppendFreeze(nil, config, to, uint32(batch), everything))
+	return m.Apply(kv.MigrationFormat.AppendFreeze(nil, config, to, uint32(batch), everything))
 }
 
 // Pull installs all awaited shards of another group, in chunks.
@@ -316,7 +316,7 @@ func (m *Machine) Pull(from *Machine, limit int) {
 		if in == nil {
 			return
 		}
-		batch, err := kv.CursorBatch(in.Cursor)
+		batch, err := kv.MigrationFormat.CursorBatch(in.Cursor)
 		require.NoError(m.T, err)
 		o, ok := from.Store.Shards().Outgoing(in.Config, in.To, batch)
 		if !ok {
@@ -325,6 +325,6 @@ func (m *Machine) Pull(from *Machine, limit int) {
 		}
 		chunk, err := o.Chunk(in.Cursor, limit)
 		require.NoError(m.T, err)
-		require.Equal(m.T, "+OK\r\n", m.Apply(kv.AppendInstall(nil, in.Config, in.From.ID, chunk)))
+		require.Equal(m.T, "+OK\r\n", m.Apply(kv.MigrationFormat.AppendInstall(nil, in.Config, in.From.ID, chunk)))
 	}
 }

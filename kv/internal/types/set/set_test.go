@@ -42,7 +42,7 @@ func TestListedSetsMoveOnlyToAGroupWithTheirLevel(t *testing.T) {
 	batch, _ := a.Store.Shards().Outgoing(2, 2, 0)
 	chunk, err := batch.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	require.Contains(t, b.Apply(kv.AppendInstall(nil, 2, 1, chunk)), "unknown form 3", "as at a member of release 0.2")
+	require.Contains(t, b.Apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)), "unknown form 3", "as at a member of release 0.2")
 	b.Store.RaiseLevel(release.ListedSets)
 	b.Pull(a, 1<<20)
 	b.Expect("SMEMBERS foo", "~2|$1|z|$1|a")

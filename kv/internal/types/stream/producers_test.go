@@ -127,7 +127,7 @@ func TestProducersMoveOnlyToAGroupWithTheirLevel(t *testing.T) {
 	batch, _ := a.Store.Shards().Outgoing(2, 2, 0)
 	chunk, err := batch.Chunk(nil, 1<<20)
 	require.NoError(t, err)
-	require.Contains(t, b.Apply(kv.AppendInstall(nil, 2, 1, chunk)), kv.CodeBadChunk)
+	require.Contains(t, b.Apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)), kv.CodeBadChunk)
 	b.Store.RaiseLevel(release.IdempotentProducers)
 	b.Pull(a, 1<<20)
 	require.Equal(t, id, b.Do("XADD foo IDMP p i * f v"))
