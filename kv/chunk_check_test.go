@@ -13,6 +13,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/sharding"
 	"diskv/shard"
 )
 
@@ -55,7 +56,7 @@ func (x *transfer) run(t *testing.T, limit int) (reply string, objection error) 
 		chunk, err := x.from.Chunk(cursor, limit)
 		require.NoError(t, err)
 		if objection == nil {
-			objection = x.to.CheckChunk(chunk)
+			objection = x.to.Shards().CheckChunk(chunk)
 		}
 		if reply = string(x.to.Apply(nil, MigrationFormat.AppendInstall(nil, 2, 1, chunk))); reply != "+OK\r\n" {
 			require.Equal(t, cursor, x.to.Migration().Incoming[0].Cursor)
@@ -108,12 +109,12 @@ func TestAPartMustContinueItsCollection(t *testing.T) {
 	x := newTransfer(t, release.Second, collectionFrom(TypeSet, draft.SmallForm, entries...))
 	chunk, err := x.from.Chunk(nil, 0)
 	require.NoError(t, err)
-	require.NoError(t, x.to.CheckChunk(chunk))
+	require.NoError(t, x.to.Shards().CheckChunk(chunk))
 	require.Equal(t, "+OK\r\n", string(x.to.Apply(nil, MigrationFormat.AppendInstall(nil, 2, 1, chunk))))
 	x.from = newTransfer(t, release.Second, collectionFrom(TypeList, 0, entries...)).from
 	reply, objection := x.run(t, 0)
-	require.ErrorIs(t, objection, errPartDiffers)
-	require.Contains(t, reply, errPartDiffers.Error())
+	require.ErrorIs(t, objection, sharding.ErrPartDiffers)
+	require.Contains(t, reply, sharding.ErrPartDiffers.Error())
 }
 
 // A collection arrives if and only if it is valid, and commands can then read it.

@@ -28,7 +28,7 @@ func TestValidCollectionsPassTheChecksOfChunks(t *testing.T) {
 		for n := 1; len(b.store.Migration().Incoming) > 0; n++ {
 			chunk, err := out.Chunk(b.store.Migration().Incoming[0].Cursor, limit)
 			require.NoError(t, err)
-			require.NoError(t, b.store.CheckChunk(chunk))
+			require.NoError(t, b.store.Shards().CheckChunk(chunk))
 			require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, chunk)))
 			if n%100 == 0 { // a restart in the middle of a collection
 				b.store = copyOf(t, b.store)

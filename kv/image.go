@@ -40,12 +40,7 @@ type Image struct {
 }
 
 // Config returns the number of the group's config, or 0 if it has none.
-func (m *Image) Config() uint64 {
-	if m.shards.Config() == nil {
-		return 0
-	}
-	return m.shards.Config().Num
-}
+func (m *Image) Config() uint64 { return m.shards.ConfigNum() }
 
 // Image returns the present state. It takes some microseconds for each used
 // database, whatever its size. From then on the store copies data once before it changes

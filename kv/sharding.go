@@ -4,15 +4,19 @@ import (
 	"fmt"
 	"slices"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/quoted"
 	"diskv/internal/release"
 	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
 	"diskv/kv/internal/replication"
 	"diskv/kv/internal/setup"
 	"diskv/kv/internal/sharding"
+	"diskv/kv/internal/types"
+	"diskv/kv/internal/value"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -140,8 +144,8 @@ func (h shardHost) ServiceChanged() {
 	h.feed.End()
 }
 
-func (shardHost) CheckValues(level release.Level, partial *keyspace.ShardData, entries []byte) (int64, error) {
-	return checkerAfter(partial, level).entries(entries)
+func (shardHost) CheckPart(p *image.Part, entries *seq.Seq, level release.Level) error {
+	return types.Of(p.Type).Check(value.Part{Entries: entries, First: p.First, Last: p.Next == 0, Level: level})
 }
 
 // arrivalReserve is the divisor of the memory limit that gives the reserve above it. Only shards from other

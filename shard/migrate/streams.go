@@ -237,7 +237,7 @@ func (m *Mover) check(chunk []byte) error {
 	if m.measured == nil {
 		return nil
 	}
-	return m.measured.CheckChunk(chunk)
+	return m.measured.Shards().CheckChunk(chunk)
 }
 
 // install proposes the next chunk of a stream.

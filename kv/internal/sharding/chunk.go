@@ -383,16 +383,3 @@ func readEntry(r *wire.Reader) entry {
 	}
 	return e
 }
-
-// EachPart calls visit with the parts of items among the entries of a chunk, and returns the first error.
-func EachPart(entries []byte, visit func(*image.Part) error) error {
-	r := wire.NewReader(entries)
-	for r.Len() > 0 && r.Err() == nil {
-		if e := readEntry(r); r.Err() == nil && e.at.kind == behindItem {
-			if err := visit(&e.item); err != nil {
-				return err
-			}
-		}
-	}
-	return r.Close()
-}

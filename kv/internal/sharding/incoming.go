@@ -80,7 +80,7 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 		err = in.check(&h, entries, f.Level >= release.CallOff && s.inherits(in))
 	}
 	if err == nil && f.Level >= release.CheckedChunks { // below it, only the leader checks, before it proposes
-		cost, err = s.host.CheckValues(f.Level, in.partial, entries)
+		cost, err = s.checkValues(f.Level, in.partial, entries)
 	}
 	if err != nil {
 		return fmt.Sprintf("%s config %d, group %d: %s", CodeBadChunk, config, from, err), cost
@@ -203,15 +203,6 @@ func (s *State) installEntries(in *incoming, entries []byte, ahead, now int64) (
 		}
 	}
 	return cost
-}
-
-// Partial returns the received keys of the shard that a chunk continues, or nil if it is not the next one of a stream.
-func (s *State) Partial(h *ChunkHead) *keyspace.ShardData {
-	i, ok := s.findIncoming(way{h.Config, h.From, h.To})
-	if !ok || !bytes.Equal(h.Start, s.incoming[i].cursor) {
-		return nil
-	}
-	return s.incoming[i].partial
 }
 
 // mutablePartial returns the received part of a shard, for a change.

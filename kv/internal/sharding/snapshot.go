@@ -11,50 +11,37 @@ import (
 )
 
 // Snapshot is a [State] at one moment, for an image. Any goroutine may read it.
-type Snapshot struct {
-	group       shard.GroupID // 0 for a plain group, without any other field
-	incarnation uint16
-	detached    bool
-	config      *shard.Config
-	incoming    []incoming
-	leaving     []leaving
-	outgoing    []*Outgoing
-
-	shardmasters []string
-}
+type Snapshot struct{ placement }
 
 // Snapshot returns the present state.
 func (s *State) Snapshot() Snapshot {
-	return Snapshot{
-		group: s.group, incarnation: s.incarnation, detached: s.detached, config: s.config, incoming: slices.Clone(s.incoming), leaving: slices.Clone(s.leaving), outgoing: s.outgoing,
-		shardmasters: s.shardmasters,
-	}
+	m := Snapshot{s.placement}
+	m.incoming = slices.Clone(s.incoming)
+	m.leaving = slices.Clone(s.leaving)
+	return m
 }
-
-// Config returns the config, or nil.
-func (m *Snapshot) Config() *shard.Config { return m.config }
 
 // Write adds the records of a sharded group to an image.
 func (m *Snapshot) Write(w *image.Writer) { m.write(w, true) }
 
 // write is Write, with or without the keys and sessions that follow the heads.
-func (m *Snapshot) write(w *image.Writer, withData bool) {
-	if m.group == 0 {
+func (p *placement) write(w *image.Writer, withData bool) {
+	if p.group == 0 {
 		return
 	}
-	m.writeGroup(w)
-	for i := range m.incoming {
-		in := &m.incoming[i]
+	p.writeGroup(w)
+	for i := range p.incoming {
+		in := &p.incoming[i]
 		in.writeHead(w)
 		if withData && in.partial != nil {
 			w.Shard(in.partial)
 			w.Flush()
 		}
 	}
-	for i := range m.leaving {
-		m.leaving[i].writeHead(w)
+	for i := range p.leaving {
+		p.leaving[i].writeHead(w)
 	}
-	for _, o := range m.outgoing {
+	for _, o := range p.outgoing {
 		o.writeHead(w)
 		if withData {
 			o.writeData(w)
@@ -62,18 +49,18 @@ func (m *Snapshot) write(w *image.Writer, withData bool) {
 	}
 }
 
-func (m *Snapshot) writeGroup(w *image.Writer) {
+func (p *placement) writeGroup(w *image.Writer) {
 	var config []byte
-	if m.config != nil {
-		config = m.config.Append(nil)
+	if p.config != nil {
+		config = p.config.Append(nil)
 	}
 	w.Begin(image.Group)
-	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(m.group))
-	w.Buf = binary.LittleEndian.AppendUint16(w.Buf, m.incarnation)
-	w.Buf = wire.AppendBool(w.Buf, m.detached)
+	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, uint64(p.group))
+	w.Buf = binary.LittleEndian.AppendUint16(w.Buf, p.incarnation)
+	w.Buf = wire.AppendBool(w.Buf, p.detached)
 	w.Buf = wire.AppendBytes(w.Buf, config)
-	if m.shardmasters != nil {
-		w.Buf, w.Count = shard.AppendServers(w.Buf, m.shardmasters), 1
+	if p.shardmasters != nil {
+		w.Buf, w.Count = shard.AppendServers(w.Buf, p.shardmasters), 1
 	}
 	w.Flush()
 }
@@ -159,19 +146,18 @@ func (s *State) countHeads() int64 {
 		n += int64(len(record))
 		return nil
 	}, false)
-	m := s.Snapshot()
-	m.write(w, false)
+	s.write(w, false)
 	return n
 }
 
 // Counts returns the number of keys and sessions in the records.
-func (m *Snapshot) Counts() (keys, sessions int) {
-	for i := range m.incoming {
-		if d := m.incoming[i].partial; d != nil {
+func (p *placement) Counts() (keys, sessions int) {
+	for i := range p.incoming {
+		if d := p.incoming[i].partial; d != nil {
 			keys += d.Items.Len()
 		}
 	}
-	for _, o := range m.outgoing {
+	for _, o := range p.outgoing {
 		sessions += o.sessions.Len()
 		for _, l := range o.shards {
 			if l.data != nil {

@@ -15,7 +15,9 @@ import (
 	"math/bits"
 	"slices"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/release"
+	"diskv/kv/internal/image"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/session"
 	"diskv/shard"
@@ -32,9 +34,8 @@ type Host interface {
 	ShardArrived(d *keyspace.ShardData)
 	// ServiceChanged reports that the group has begun or ended to serve all its shards.
 	ServiceChanged()
-	// CheckValues checks the values in the entries of a chunk (see [EachPart]), and returns the work for
-	// that. partial has the keys of the unfinished shard from earlier chunks, and may be nil.
-	CheckValues(level release.Level, partial *keyspace.ShardData, entries []byte) (work int64, err error)
+	// CheckPart applies the rules of its type to a part of a collection. entries has that part and the earlier ones.
+	CheckPart(p *image.Part, entries *seq.Seq, level release.Level) error
 }
 
 // State is the place of one group in its cluster: its config, and the shards that are on their way.
@@ -56,6 +57,16 @@ type State struct {
 	sessions *session.Table
 	host     Host
 
+	placement
+	headBytes int64  // size of the records in an image, without keys and sessions
+	moving    int    // keys in incoming and outgoing
+	version   uint64 // of the result of Migration
+	shared    sharedBatch
+	states    [shard.Count]ShardState
+}
+
+// placement is the part of a [State] that an image has.
+type placement struct {
 	group        shard.GroupID // 0: a plain group, which serves every shard
 	incarnation  uint16        // how often the group began anew from the state of one member
 	detached     bool          // the group serves nothing until the shardmasters confirm its shards
@@ -64,17 +75,12 @@ type State struct {
 	incoming     []incoming    // by way
 	leaving      []leaving     // not frozen yet, by config and group
 	outgoing     []*Outgoing   // by config, group and batch; snapshots share the slice and its batches
-	headBytes    int64         // size of the records in an image, without keys and sessions
-	moving       int           // keys in incoming and outgoing
-	version      uint64        // of the result of Migration
-	shared       sharedBatch
-	states       [shard.Count]ShardState
 }
 
 // New returns the state of a group with an empty space. Group 0 is a plain group. Any other serves no
 // shard until it takes a config.
 func New(group shard.GroupID, space *keyspace.Space, sessions *session.Table, host Host) *State {
-	s := &State{group: group, space: space, sessions: sessions, host: host}
+	s := &State{placement: placement{group: group}, space: space, sessions: sessions, host: host}
 	for id := 0; id < shard.Count && group == 0; id++ {
 		s.states[id] = Served
 	}
@@ -86,14 +92,14 @@ func New(group shard.GroupID, space *keyspace.Space, sessions *session.Table, ho
 func (s *State) Group() shard.GroupID { return s.group }
 
 // Config returns the config of the group, or nil before the first.
-func (s *State) Config() *shard.Config { return s.config }
+func (p *placement) Config() *shard.Config { return p.config }
 
 // ConfigNum returns the number of that config, or 0.
-func (s *State) ConfigNum() uint64 {
-	if s.config == nil {
+func (p *placement) ConfigNum() uint64 {
+	if p.config == nil {
 		return 0
 	}
-	return s.config.Num
+	return p.config.Num
 }
 
 // Detached reports whether the group serves nothing until the shardmasters confirm its shards.
@@ -182,8 +188,7 @@ const errMalformedConfig = "ERR malformed config in the log: "
 func (s *State) changed() {
 	s.version = max(s.version+1, s.space.Slot*changesPerSlot)
 	s.headBytes = s.countHeads()
-	moving := Snapshot{incoming: s.incoming, outgoing: s.outgoing}
-	s.moving, _ = moving.Counts()
+	s.moving, _ = s.Counts()
 	s.shared = sharedBatch{}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/golden"
 	"diskv/internal/release"
 	"diskv/kv/internal/image"
@@ -32,7 +33,7 @@ func (g *group) ShardLeft(shard.ID, *keyspace.ShardData) { g.left++ }
 func (g *group) ShardArrived(*keyspace.ShardData)        { g.arrived++ }
 func (*group) ServiceChanged()                           {}
 
-func (*group) CheckValues(release.Level, *keyspace.ShardData, []byte) (int64, error) { return 0, nil }
+func (*group) CheckPart(*image.Part, *seq.Seq, release.Level) error { return nil }
 
 func newGroup(t *testing.T, id shard.GroupID, logTime int64) *group {
 	t.Helper()

@@ -46,8 +46,7 @@ func (s *State) Verify() (bytes int64, _ error) {
 		}
 		bytes += o.bytes + o.sessions.Bytes()
 	}
-	snapshot := s.Snapshot()
-	if keys, _ := snapshot.Counts(); keys != s.moving || s.countHeads() != s.headBytes {
+	if keys, _ := s.Counts(); keys != s.moving || s.countHeads() != s.headBytes {
 		return 0, errors.New("the counts of moving keys or of records are outdated")
 	}
 	return bytes, nil
