@@ -1,8 +1,6 @@
 package kv
 
 import (
-	"time"
-
 	"diskv/internal/state/undomark"
 	"diskv/kv/internal/audit"
 	"diskv/kv/internal/command"
@@ -42,25 +40,8 @@ func (s *Store) MassDeletion() (slot uint64, logTime int64) { return s.stats.del
 // mass deletion, or 0.
 func (s *Store) Shrinking() (logTime int64) { return s.stats.deletions.Shrinking() }
 
-// LogMissedDeletions tells the store whether its member holds the files of a mass deletion. While it does, and from a further
-// mass deletion until the next call, a trial declines each write in which DEL or UNLINK finds no key. After a flush, a logout
-// finds no session. If a trial answered it, no undo could know of it, and the session would return.
-func (s *Store) LogMissedDeletions(held bool) { s.stats.deletions.SetFilesHeld(held) }
-
-// Deletions returns the last few mass deletions by clients that this store has executed, the oldest first. Unlike
-// [Store.MassDeletion], it passes over the work of a queue.
-func (s *Store) Deletions() []Deletion { return s.stats.deletions.Announced() }
-
-// PastDeletions returns the last mass deletions that have left [Store.Deletions], because they were undone or others took their
-// place. The caller must not change them.
-func (s *Store) PastDeletions() []Deletion { return s.stats.deletions.Past() }
-
-// Undos returns the beginnings of the last few undos that this store has executed, the oldest first.
-func (s *Store) Undos() []Undo { return s.stats.deletions.Undos() }
-
-// RecallDeletions adds an earlier result of [Store.Deletions] after a restart, because a snapshot has none. It leaves out
-// those that the replayed log has undone, or does not reach.
-func (s *Store) RecallDeletions(earlier []Deletion) { s.stats.deletions.Recall(earlier, s.space.Slot) }
+// Deletions returns the watch for mass deletions. It has those that this store has executed, and their undos.
+func (s *Store) Deletions() *audit.Deletions { return &s.stats.deletions }
 
 // Misfit describes the calls of one command that a plain group has executed, and a sharded cluster would refuse.
 type Misfit = audit.Misfit
@@ -68,15 +49,10 @@ type Misfit = audit.Misfit
 // ImportPrefix begins the names of the drafts of an import, and is the first key of its transactions in a plain group.
 const ImportPrefix = audit.ImportPrefix
 
-// Misfits returns these calls since [Store.ResetCounts], by command. Every member sees all writes,
-// but only its own reads.
-func (s *Store) Misfits() []Misfit { return s.stats.clusterCheck.Misfits() }
+// ClusterCheck returns the count of these calls since [Store.ResetCounts]. Every member sees all writes, but only its own reads.
+func (s *Store) ClusterCheck() *audit.ClusterCheck { return &s.stats.clusterCheck }
 
-// MisfitsCover returns the time for which this store has counted these calls, from the first call since
-// its creation or [Store.ResetCounts]. now is the process's uptime.
-func (s *Store) MisfitsCover(now time.Duration) time.Duration { return s.stats.clusterCheck.Cover(now) }
-
-func (e *storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byte) {
+func (e storeEnv) CountClusterRefusal(c *command.Call, reason string, arg []byte) {
 	e.stats.clusterCheck.RecordCall(c, &e.exec.Held, reason, func() [][]byte { return [][]byte{arg} })
 }
 

@@ -93,7 +93,7 @@ func TestDeletionsNameTheirWrites(t *testing.T) {
 		m := withKeys(t)
 		first := m.slot + 1
 		m.mustDo(tc.lines...)
-		found := m.store.Deletions()
+		found := m.store.Deletions().Announced()
 		require.Len(t, found, 1, name)
 		d := found[0]
 		require.Equal(t, []any{first, 1, m.slot, 1}, []any{d.First.Slot, d.First.N, d.Last.Slot, d.Last.N}, name)
@@ -109,7 +109,7 @@ func TestOldJobsDoNotPayForAMassDeletion(t *testing.T) {
 	m := withKeys(t)
 	m.mustDo(forEach(5000, `'rpush', 'q', i`), "LPOP q 5000")
 	m.mustDo(repeated(2000, "DEL k%d")...)
-	require.Len(t, m.store.Deletions(), 1)
+	require.Len(t, m.store.Deletions().Announced(), 1)
 }
 
 func TestDeletionCountsTheCommandsOfItsSlot(t *testing.T) {
@@ -117,7 +117,7 @@ func TestDeletionCountsTheCommandsOfItsSlot(t *testing.T) {
 	m.mustDo("SET a b")
 	m.store.Apply(nil, []byte("malformed"))
 	m.store.Apply(nil, (&kv.Command{Args: args(t, "FLUSHDB")}).Append(nil))
-	require.Equal(t, 3, m.store.Deletions()[0].First.N)
+	require.Equal(t, 3, m.store.Deletions().Announced()[0].First.N)
 }
 
 func TestDropOfAnIndexIsBlamedForItsLaterSteps(t *testing.T) {
@@ -129,7 +129,7 @@ func TestDropOfAnIndexIsBlamedForItsLaterSteps(t *testing.T) {
 		m.store.LimitMemory(0) // each batch has a limit, without which no step is taken
 		m.begin()
 	}
-	found := m.store.Deletions()
+	found := m.store.Deletions().Announced()
 	require.Len(t, found, 1)
 	require.Equal(t, []any{slot, slot, int64(2000), "ft.dropindex"}, []any{found[0].First.Slot, found[0].Last.Slot, found[0].Keys, found[0].Last.Command})
 }
@@ -184,7 +184,7 @@ func TestRoutineWorkIsNoDeletionToAnnounce(t *testing.T) {
 		m := withKeys(t)
 		m.mustDo("DISKV.SETTINGS command-time-limit 50")
 		work(m)
-		require.Empty(t, m.store.Deletions(), name)
+		require.Empty(t, m.store.Deletions().Announced(), name)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestOnlyKeysOfItsKindMakeUpForADeletion(t *testing.T) {
 			m.mustDo(forEach(300, `'rename', 'tmp:' .. i, 'done:' .. i`), "DEL tmp:1 done:1")
 		}
 		var keys []int64
-		for _, d := range m.store.Deletions() {
+		for _, d := range m.store.Deletions().Announced() {
 			keys = append(keys, d.Keys)
 		}
 		require.Equal(t, announced, keys, created)
@@ -229,7 +229,7 @@ func TestUnusualTrimIsAnnounced(t *testing.T) {
 		m := withKeys(t)
 		m.mustDo(forEach(1000, c.fill))
 		m.mustDo(c.lines...)
-		found := m.store.Deletions()
+		found := m.store.Deletions().Announced()
 		require.Len(t, found, c.announced, c.lines)
 		if c.announced > 0 {
 			require.Greater(t, found[0].Trimmed, int64(800_000), c.lines)
@@ -251,7 +251,7 @@ func TestOtherWorkOfAClientHidesNoDeletion(t *testing.T) {
 		m.mustDo(c.before...)
 		first := m.slot + 1
 		m.mustDo(c.loop...)
-		found := m.store.Deletions()
+		found := m.store.Deletions().Announced()
 		require.NotEmpty(t, found, name)
 		d := found[len(found)-1]
 		require.Equal(t, []any{first, m.slot, int64(300)}, []any{d.First.Slot, d.Last.Slot, d.Keys}, name)
@@ -272,7 +272,7 @@ func TestUndosAreToldApartByTheirRuns(t *testing.T) {
 	send("0000000b", "undo")
 	want = append(want, send("", "undo"))
 	var got []uint64
-	for _, u := range m.store.Undos() {
+	for _, u := range m.store.Deletions().Undos() {
 		got = append(got, u.Slot)
 	}
 	require.Equal(t, want, got)

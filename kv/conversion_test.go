@@ -136,7 +136,7 @@ func TestConversionFormats(t *testing.T) {
 
 func TestMisfits(t *testing.T) {
 	m := convertible(t, "SET a 1", "MSET {t}a 1 {t}b 2", "MGET a a", "SORT {t}l BY {t}w*", "SORT l BY nosort", `EVAL "return redis.call('GET', '{a}x')" 1 a`)
-	require.Empty(t, m.store.Misfits())
+	require.Empty(t, m.store.ClusterCheck().Misfits())
 	for _, line := range []string{
 		"MGET a a b", "MGET c d", "DEL a b", "DISKV.DB 2 GET a", "DISKV.EXEC a 0 2 GET a 2 GET b",
 		`EVAL "return redis.call('GET', 'b')" 1 a`, `EVAL_RO "return redis.call('GET', 'b')" 0`, `EVAL "#!lua flags=no-cluster\nreturn 1" 0`,
@@ -152,7 +152,7 @@ func TestMisfits(t *testing.T) {
 	l.enter("BLPOP {q}high {q}low 0")
 	l.enter("DISKV.DB 3 BLPOP jobs 0")
 	shown := func() (lines []string) {
-		for _, misfit := range m.store.Misfits() {
+		for _, misfit := range m.store.ClusterCheck().Misfits() {
 			lines = append(lines, fmt.Sprint(misfit.Command, " ", misfit.Calls, " ", strings.Fields(misfit.Reason)[0], " ", misfit.Example))
 		}
 		return lines
@@ -163,15 +163,15 @@ func TestMisfits(t *testing.T) {
 		"sort_ro 1 pattern [w]", "swapdb 1 database [4]",
 	}, shown())
 
-	require.Zero(t, m.store.MisfitsCover(time.Second))
-	require.Equal(t, time.Second, m.store.MisfitsCover(2*time.Second))
+	require.Zero(t, m.store.ClusterCheck().Cover(time.Second))
+	require.Equal(t, time.Second, m.store.ClusterCheck().Cover(2*time.Second))
 	m.store.ResetCounts()
-	require.Zero(t, m.store.MisfitsCover(3*time.Second))
+	require.Zero(t, m.store.ClusterCheck().Cover(3*time.Second))
 	m.do("MGET a b")
 	m.sleep(time.Hour)
 	m.do("MGET c d")
 	require.Equal(t, []string{"mget 2 keys [c d]"}, shown())
-	require.Equal(t, m.now/int64(time.Millisecond), m.store.Misfits()[0].Last, "a read has its own time")
+	require.Equal(t, m.now/int64(time.Millisecond), m.store.ClusterCheck().Misfits()[0].Last, "a read has its own time")
 }
 
 func TestGroupWithoutShardsCopiesASetup(t *testing.T) {

@@ -43,7 +43,7 @@ func TestOnlyFinishedJobsLeaveAQueueUnannounced(t *testing.T) {
 					source := strings.ReplaceAll(script, "FINISHED", finished) + "return 1"
 					require.Equal(t, ":1\r\n", m.doArgs([][]byte{[]byte("EVAL"), []byte(source), []byte("0")}))
 				}
-				require.Equal(t, c.announced, len(m.store.Deletions()) > 0)
+				require.Equal(t, c.announced, len(m.store.Deletions().Announced()) > 0)
 			})
 		}
 	}
@@ -64,6 +64,6 @@ func TestTheResultsOfAChordOrAFlowGoUnannounced(t *testing.T) {
 		for _, script := range []string{fill, c.script} {
 			require.Equal(t, ":1\r\n", m.doArgs([][]byte{[]byte("EVAL"), []byte(script), []byte("1"), []byte(c.key)}))
 		}
-		require.Equal(t, c.announced, len(m.store.Deletions()) > 0, c.key)
+		require.Equal(t, c.announced, len(m.store.Deletions().Announced()) > 0, c.key)
 	}
 }

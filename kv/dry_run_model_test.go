@@ -40,7 +40,7 @@ func newDryTwins(t *testing.T, onDisk bool, policy string) *dryTwins {
 	s.Observe(&w.reported)
 	s.CountIn(&w.reported)
 	s.Listen(func(p kv.Publication) { w.reported.add("published", string(p.Channel)) })
-	s.TraceScripts(func(_ uint8, args [][]byte) { w.reported.add("traced", string(args[0])) })
+	s.Scripts().Trace = func(_ uint8, args [][]byte) { w.reported.add("traced", string(args[0])) }
 	return w
 }
 
@@ -60,7 +60,7 @@ func (w *dryTwins) takeSigns(keys [][]byte) signs {
 	m, s := w.tried, w.tried.Store
 	all := signs{
 		expired: s.Counts().ExpiredKeys, expiredFields: s.Counts().ExpiredFields, unsaved: s.Counts().Unsaved, memory: s.Memory(), keys: s.Keys(), expires: s.Expires(),
-		effects: s.Effects(), fed: s.Feed().End(), misfits: len(s.Misfits()), deletions: len(s.Deletions()), overruns: len(s.TakeOverruns()),
+		effects: s.Effects(), fed: s.Feed().End(), misfits: len(s.ClusterCheck().Misfits()), deletions: len(s.Deletions().Announced()), overruns: len(s.TakeOverruns()),
 		messages: len(s.Scripts().TakeMessages()), samples: len(s.TakeSamples(true)), reported: strings.Join(w.reported, ", "),
 	}
 	all.hits, all.misses = s.Counts().Hits, s.Counts().Misses

@@ -52,10 +52,10 @@ func (s *Store) SizedEviction(limit, now int64) (encoded []byte, freed int64) {
 	return s.caches.eviction.Propose(&s.space, &s.setup.Settings, excess, now/nanosPerMilli)
 }
 
-var _ eviction.Env = (*storeEnv)(nil)
+var _ eviction.Env = storeEnv{}
 
-func (e *storeEnv) Excess() int64                           { return e.store().excess(e.store().capacity()) }
-func (e *storeEnv) Evict(db *keyspace.Database, key []byte) { e.store().evict(db, key) }
+func (e storeEnv) Excess() int64                           { return e.excess(e.capacity()) }
+func (e storeEnv) Evict(db *keyspace.Database, key []byte) { e.evict(db, key) }
 
 func (s *Store) evict(db *keyspace.Database, key []byte) {
 	if _, existed := s.space.Remove(db, shard.Of(key), key); existed {

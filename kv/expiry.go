@@ -29,7 +29,6 @@ func (s *Store) reap(n int) {
 // reapDue is reap when something has expired.
 func (s *Store) reapDue(n int) {
 	now := s.now()
-	s.reaping = true
 	for ; n > 0 && !s.indexes.OverBudget(); n-- {
 		s.work += work.Key
 		if s.sessions.NextEnd() <= now {
@@ -51,7 +50,6 @@ func (s *Store) reapDue(n int) {
 	s.space.ResetDue(s.sessions.NextEnd())
 	s.traceRemovals(ByExpiry, 0)
 	s.commitRemovals()
-	s.reaping = false
 }
 
 // reapMany is [Store.reap] for any number of keys, with pauses.

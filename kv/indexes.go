@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"diskv/internal/redis/indexdef"
-	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/search"
@@ -49,7 +48,6 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 		}
 		return
 	}
-	s.reaping = true
 	dropSlot := s.indexes.NextDrop()
 	s.indexes.StepDrop(allowance, func(db *keyspace.Database, id shard.ID, key []byte) {
 		s.space.Remove(db, id, key)
@@ -58,19 +56,18 @@ func (s *Store) stepIndexes(elapsed time.Duration) {
 	s.traceRemovals(ByIndexDrop, dropSlot)
 	s.watchDeletions(nil, nil)
 	s.commitRemovals()
-	s.reaping = false
 }
 
 var (
-	_ search.Owner  = (*storeEnv)(nil)
-	_ search.Reader = (*storeEnv)(nil)
+	_ search.Owner  = storeEnv{}
+	_ search.Reader = storeEnv{}
 	_ search.Reader = (*viewEnv)(nil)
 )
 
-func (e *storeEnv) IndexSet() *search.Set    { return &e.indexes }
-func (e *storeEnv) InTransaction() bool      { return e.admitted.Transaction != nil }
-func (e *storeEnv) Indexes() search.Snapshot { return e.indexes.Present() }
-func (e *viewEnv) Indexes() search.Snapshot  { return e.indexes }
+func (e storeEnv) IndexSet() *search.Set    { return &e.indexes }
+func (e storeEnv) InTransaction() bool      { return e.admitted.Transaction != nil }
+func (e storeEnv) Indexes() search.Snapshot { return e.indexes.Present() }
+func (e *viewEnv) Indexes() search.Snapshot { return e.indexes }
 
 // indexLimits says where the limits of indexes come from. Only a batch has limits that all members share. In another slot,
 // such as one that a new leader fills, a member that has just loaded a snapshot lacks those of the last batch.
@@ -88,10 +85,8 @@ const (
 	minDeletionWork = 1 << 30
 )
 
-func (e *storeEnv) Level() release.Level { return e.level }
-
-func (e *storeEnv) IndexLimits() search.Limits {
-	s := e.store()
+func (e storeEnv) IndexLimits() search.Limits {
+	s := e.Store
 	if group := s.indexLimits.group; group != nil {
 		return group.IndexLimits()
 	}

@@ -8,14 +8,14 @@ import (
 )
 
 var (
-	_ search.Pager = (*storeEnv)(nil)
+	_ search.Pager = storeEnv{}
 	_ search.Pager = (*viewEnv)(nil)
 )
 
-func (e *storeEnv) MayMoveToView() bool {
+func (e storeEnv) MayMoveToView() bool {
 	return e.exec.Way().Allowance.Limits() && e.admitted.Transaction == nil
 }
-func (*storeEnv) Cursors() paging.Table { return nil }
+func (storeEnv) Cursors() paging.Table { return nil }
 
 func (*viewEnv) MayMoveToView() bool     { return false }
 func (e *viewEnv) Cursors() paging.Table { return e.cursors }

@@ -99,7 +99,8 @@ func (o *observers) finalReads(t *request.Transaction) {
 	}
 }
 
-// invalidateCaches tells the observer of a commit, and of the reads of its command in their order.
+// invalidateCaches tells the observer of a commit, and of the reads of its command in their order. a is nil for expiries,
+// evictions and the step of a drop.
 func (s *Store) invalidateCaches(a *exec.Request) {
 	o, journal := &s.observers, &s.space.Journal
 	o.reads.reportOutdated(o.cache, journal)
@@ -111,7 +112,7 @@ func (s *Store) invalidateCaches(a *exec.Request) {
 		case c.Vacated != nil:
 			o.cache.Flushed()
 		case c.Undo == nil:
-			o.cache.Changed(c.Before.Key(), s.reaping)
+			o.cache.Changed(c.Before.Key(), a == nil)
 		}
 		s.exec.Budget.Pass(work.Key + len(c.Before.Key()))
 	}

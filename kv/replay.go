@@ -19,8 +19,6 @@ func (s *Store) evictAtLimit() {
 		return true
 	})
 	s.work += cost
-	s.reaping = true
 	s.traceRemovals(ByEviction, 0)
 	s.commitRemovals()
-	s.reaping = false
 }

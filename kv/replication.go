@@ -61,13 +61,13 @@ func (s *Store) StagedKeys() int {
 	return 0
 }
 
-var _ replication.Env = (*storeEnv)(nil)
+var _ replication.Env = storeEnv{}
 
-func (e *storeEnv) AddWork(work int64) { e.work += work }
-func (e *storeEnv) ReviewWaiters()     { e.observers.waiters.reviewAll() }
+func (e storeEnv) AddWork(work int64) { e.work += work }
+func (e storeEnv) ReviewWaiters()     { e.observers.waiters.reviewAll() }
 
-func (e *storeEnv) Replication() (*replication.Feed, *replication.Link, replication.Facts) {
-	return &e.feed, &e.replicaOf, e.store().feedFacts()
+func (e storeEnv) Replication() (*replication.Feed, *replication.Link, replication.Facts) {
+	return &e.feed, &e.replicaOf, e.feedFacts()
 }
 
 func (s *Store) feedFacts() replication.Facts {
@@ -168,7 +168,7 @@ func (h linkHost) Stage(staged replication.Copy, fill func(replication.Target)) 
 	into.logTime = s.logTime
 	into.wallOffset = s.wallOffset
 	into.setup.Settings.Events = 0
-	into.indexLimits.group = (*storeEnv)(s)
+	into.indexLimits.group = storeEnv{s}
 	if s.has(release.GrownValues) && s.workingMemory > 0 { // the header of a filter allocates all layers at once
 		into.workingMemory = max(s.workingMemory, s.memoryLimit-s.resident())
 	}

@@ -284,11 +284,11 @@ func TestADeclinedTrialLeavesNoTrace(t *testing.T) {
 	var got traces
 	m.Store.Observe(&got)
 	m.Store.CountIn(&got)
-	m.Store.TraceScripts(func(_ uint8, args [][]byte) { got.add("traced", string(args[0]), m.Store.Scripts().TracesLogged()) })
+	m.Store.Scripts().Trace = func(_ uint8, args [][]byte) { got.add("traced", string(args[0]), m.Store.Scripts().TracesLogged()) }
 	counts := func() string {
 		hits, misses := m.Store.Counts().Hits, m.Store.Counts().Misses
 		var misfits []string
-		for _, misfit := range m.Store.Misfits() {
+		for _, misfit := range m.Store.ClusterCheck().Misfits() {
 			misfits = append(misfits, fmt.Sprint(misfit.Calls))
 		}
 		return fmt.Sprint(hits, misses, misfits, m.Store.Scripts().TakeMessages())

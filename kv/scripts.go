@@ -9,33 +9,26 @@ var scriptCommands = scripting.Callable(commands)
 
 func (s *Store) connectScripts() {
 	s.scripting.Parts = scripting.Parts{
-		Store: (*storeEnv)(s), Commands: scriptCommands, Exec: &s.exec,
+		Store: storeEnv{s}, Commands: scriptCommands, Exec: &s.exec,
 		Programs: &s.programs, Penalties: &s.penalties, State: &s.scripts,
 		Shards: s.shards, Link: &s.replicaOf, Scans: &s.caches.scans, ClusterCheck: &s.stats.clusterCheck,
 	}
 }
 
-func (e *storeEnv) Scripts() *scripting.Scripts { return &e.scripting }
-func (e *storeEnv) DiscardsReply() bool         { return e.scripting.Engine.At(e.level).DiscardsReply() }
+func (e storeEnv) DiscardsReply() bool { return e.scripting.Engine.At(e.level).DiscardsReply() }
 
 // The methods of [scripting.Store].
 
-func (e *storeEnv) LogTime() int64       { return e.logTime }
-func (e *storeEnv) DataLimit() int64     { return e.store().limit() }
-func (e *storeEnv) Capacity() int64      { return e.store().capacity() }
-func (e *storeEnv) Unused() int64        { return max(e.memoryLimit-e.store().resident(), 0) }
-func (e *storeEnv) CompiledShare() int64 { return e.programs.CompiledShare(e.level, e.memoryLimit) }
-func (e *storeEnv) ClusterScope() bool   { return e.store().ClusterScope() }
+func (e storeEnv) DataLimit() int64     { return e.limit() }
+func (e storeEnv) Capacity() int64      { return e.capacity() }
+func (e storeEnv) Unused() int64        { return max(e.memoryLimit-e.resident(), 0) }
+func (e storeEnv) CompiledShare() int64 { return e.programs.CompiledShare(e.level, e.memoryLimit) }
 
 // ScriptDenial is a command that a script could not execute for lack of a permission.
 type ScriptDenial = scripting.Denial
 
 // Scripts returns the means of this member to run scripts, with their reports and their cache.
 func (s *Store) Scripts() *scripting.Scripts { return &s.scripting }
-
-// TraceScripts shows each command of a script to trace, before its execution; nil ends
-// that. The arguments are valid only during the call.
-func (s *Store) TraceScripts(trace func(db uint8, args [][]byte)) { s.scripting.Trace = trace }
 
 // ObserveScripts makes the store report whether a run of EVAL, EVALSHA or FCALL has needed the log; nil ends that. It reports
 // logged runs, and trials that succeed. name is the first argument, and is valid only during the call.

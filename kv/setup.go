@@ -70,12 +70,12 @@ func (s *Store) setupFacts() setup.Facts {
 	return setup.Facts{Level: s.level, Shares: s.SharesSetup(), Group: s.shards.Group(), Date: command.AddSaturated(s.now(), s.wallOffset)}
 }
 
-var _ setup.Env = (*storeEnv)(nil)
+var _ setup.Env = storeEnv{}
 
-func (e *storeEnv) Setup() (*setup.Group, setup.Facts) { return &e.setup, e.store().setupFacts() }
+func (e storeEnv) Setup() (*setup.Group, setup.Facts) { return &e.setup, e.setupFacts() }
 
-func (e *storeEnv) ChangeSettings(next command.Settings) (refusal string) {
-	s := e.store()
+func (e storeEnv) ChangeSettings(next command.Settings) (refusal string) {
+	s := e.Store
 	if refusal := refuseEndOfValuesOnDisk(s, &next); refusal != "" {
 		return refusal
 	}

@@ -45,7 +45,7 @@ func (w *witness) read(now int64, bound bool, cmd *Command, query []byte) string
 	if it, found := w.space.DBs[cmd.DB].Get(shard.Of(cmd.Args[1]), cmd.Args[1]); found {
 		access = it.Piece.Access()
 	}
-	return fmt.Sprintln(ok, long != nil, hex.EncodeToString(access), w.stats.lookups, w.events, w.Misfits(), w.space.Effects, string(reply))
+	return fmt.Sprintln(ok, long != nil, hex.EncodeToString(access), w.stats.lookups, w.events, w.ClusterCheck().Misfits(), w.space.Effects, string(reply))
 }
 
 func TestShortPathAgreesWithTheFullOne(t *testing.T) {

@@ -81,7 +81,7 @@ func (s *Store) Counts() Counts {
 	return Counts{n.expiredKeys, n.expiredFields, n.evicted, n.unsaved, n.lookups.Hits, n.lookups.Misses}
 }
 
-// ResetCounts sets the counts to 0. It also forgets the [Store.Misfits].
+// ResetCounts sets the counts to 0. It also resets the [Store.ClusterCheck].
 func (s *Store) ResetCounts() {
 	s.stats.expiredKeys = 0
 	s.stats.expiredFields = 0

@@ -69,7 +69,6 @@ type Store struct {
 	scripting scripting.Scripts
 	plan      plan
 	lowDisk   shortage.Disk
-	reaping   bool // the present removals are expiries, evictions or the step of a drop
 
 	droppedLibraries []DroppedLibrary // by rises of the level, until somebody takes them
 	appliedInBatch   int              // the commands of the present batch so far
@@ -118,13 +117,13 @@ func newStore(group shard.GroupID) *Store {
 	}
 	s.space.Budget = &s.exec.Budget
 	s.feed = replication.NewFeed(&s.space)
-	s.exec.Connect((*storeEnv)(s))
+	s.exec.Connect(storeEnv{s})
 	s.connect(&s.exec.Plan.Call, 0)
 	s.exec.Plan.Call.Budget = &s.exec.Budget
 	s.install(rareStates{})
 	s.useValues(spill.New(&valuesHost{store: s}))
 	s.shards = sharding.New(group, &s.space, &s.sessions, shardHost{&s.observers, &s.feed, &s.tracer})
-	s.indexes = search.NewSet((*storeEnv)(s))
+	s.indexes = search.NewSet(storeEnv{s})
 	s.caches.scans = cursor.NewScans(&s.scripts.Cursors)
 	s.connectScripts()
 	return s

@@ -13,7 +13,7 @@ import (
 // groupEnv is what DISKV.WATCH needs of [command.Call.Env].
 type groupEnv interface{ Group() shard.GroupID }
 
-func (e *storeEnv) Group() shard.GroupID { return e.shards.Group() }
+func (e storeEnv) Group() shard.GroupID { return e.shards.Group() }
 
 // watch implements DISKV.WATCH key ... and returns a token of the present
 // state. It is only a query: a token from the middle of a slot would miss

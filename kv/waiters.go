@@ -34,20 +34,6 @@ type WaitingClient interface {
 	Gone() bool
 }
 
-// waiterStore is the store as [Waiters] see it. No method changes the replicated state.
-type waiterStore interface {
-	Slot() uint64
-	Level() release.Level
-	Sharded() bool
-
-	recordWaiter(w *Waiter, now int64)
-	mayWait(w *Waiter) bool
-	announces(w *Waiter) bool
-	refuses(w *Waiter) bool
-	supply(db uint8, key []byte, from waitKind) (int64, error)
-	rideReader(w *Waiter) (reply []byte, long *LongRead, cost int64)
-}
-
 // Waiter is a blocking command at a leader.
 type Waiter struct {
 	Prepared
@@ -114,8 +100,7 @@ type Waiters struct {
 	// Lags reports whether the store lacks chosen slots. It may be nil.
 	Lags func() bool
 
-	store   waiterStore
-	budget  *work.Budget // of the present query of that store
+	store   *Store // no method of the waiters changes its replicated state
 	leading bool
 	keys    map[databaseKey]*awaitedKey
 	byShard [256]int32 // counts of keys; see nearby
@@ -173,7 +158,6 @@ func (ws *Waiters) Follow(s *Store, leading bool) {
 		ws.newestSlot = max(ws.newestSlot, ws.store.Slot())
 	}
 	ws.store = s
-	ws.budget = &s.exec.Budget
 	ws.leading = leading
 	s.observers.waiters = ws
 }

@@ -20,7 +20,7 @@ func (ws *Waiters) withholds(db uint8, key []byte) bool {
 		queues := slices.Clone(k.queues) // a waiter may leave during a pause in Spend
 		due = slices.ContainsFunc(queues, func(l *waitQueue) bool {
 			unsettled := k.queued || ws.all || ordered.Of(l.idle).Len() < l.members
-			return unsettled && l.blocked > 0 && !l.shared && ws.budget.Spend(work.Key) && ws.supply(l) > 0
+			return unsettled && l.blocked > 0 && !l.shared && ws.store.exec.Budget.Spend(work.Key) && ws.supply(l) > 0
 		})
 	}
 	ws.draining = ws.draining || due

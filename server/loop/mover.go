@@ -40,8 +40,8 @@ func (m *shardMover) run(rd *round, options *Options) {
 	r := rd.replica
 	if !rd.store.Sharded() {
 		m.limited = false
-		rd.store.MisfitsCover(rd.now) // starts its clock
-		r.LimitLevel(0)               // --shardmasters may precede the conversion
+		rd.store.ClusterCheck().Cover(rd.now) // starts its clock
+		r.LimitLevel(0)                       // --shardmasters may precede the conversion
 		return
 	}
 	if !m.limited {

@@ -39,7 +39,8 @@ func recentDeletions(found []kv.Deletion, s *replica.Status, now time.Time) (rec
 // recallDeletions gives the loaded store the mass deletions that its snapshot covers.
 func (n *Node) recallDeletions() {
 	n.notedDeletions = n.dir.NotedDeletions()
-	n.RecoveredStore().RecallDeletions(n.notedDeletions)
+	store := n.RecoveredStore()
+	store.Deletions().Recall(n.notedDeletions, store.Slot())
 }
 
 // noteDeletions stores the mass deletions before a snapshot covers them, if they have changed.
@@ -47,7 +48,7 @@ func (n *Node) noteDeletions() {
 	if n.opts.Shardmaster() {
 		return
 	}
-	found := StoreOf(n.replica).Deletions()
+	found := StoreOf(n.replica).Deletions().Announced()
 	same := func(a, b kv.Deletion) bool {
 		return a.First == b.First && a.Last.Position == b.Last.Position && a.Keys == b.Keys
 	}

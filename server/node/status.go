@@ -70,7 +70,7 @@ type Status struct {
 	Deletions []Deletion // the oldest first
 	Undos     []kv.Undo  // the oldest first
 
-	PastDeletions []kv.Deletion // read-only; see [kv.Store.PastDeletions]
+	PastDeletions []kv.Deletion // read-only; the last ones that have left Deletions
 	Steps         []Step        // read-only; the oldest first
 
 	FreeDisk    int64 // bytes
@@ -184,9 +184,9 @@ func (n *Node) Status() (Status, error) {
 			s.describeStore(StoreOf(r), &n.shardCounts)
 			s.Misfits = n.Loop().Misfits()
 			s.Starved = n.Loop().Starved()
-			s.Deletions = recentDeletions(StoreOf(r).Deletions(), &s.Status, time.Now())
-			s.Undos = StoreOf(r).Undos()
-			s.PastDeletions = StoreOf(r).PastDeletions()
+			s.Deletions = recentDeletions(StoreOf(r).Deletions().Announced(), &s.Status, time.Now())
+			s.Undos = StoreOf(r).Deletions().Undos()
+			s.PastDeletions = StoreOf(r).Deletions().Past()
 		}
 		if n.log != nil {
 			s.LogSize = n.log.Bytes()

@@ -247,7 +247,7 @@ func (srv *Server) EndRound(r *replica.Replica, now time.Duration) {
 func (srv *Server) traceScripts(r *replica.Replica) {
 	if !srv.opts.Shardmaster() {
 		store := node.StoreOf(r)
-		store.TraceScripts(srv.monitors.ForScripts(store.Scripts()))
+		store.Scripts().Trace = srv.monitors.ForScripts(store.Scripts())
 	}
 }
 

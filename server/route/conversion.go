@@ -46,7 +46,7 @@ type conversionState struct {
 func (rt *Router) conversionState() (st conversionState, err error) {
 	err = rt.node.Do(func(r *replica.Replica) {
 		store := node.StoreOf(r)
-		st.ConversionReport = ConversionReport{store.Obstacles(), store.Misfits(), store.MisfitsCover(rt.node.Uptime())}
+		st.ConversionReport = ConversionReport{store.Obstacles(), store.ClusterCheck().Misfits(), store.ClusterCheck().Cover(rt.node.Uptime())}
 		st.config, st.stored, st.formed = store.Migration().Config, store.Shardmasters(), store.Sharded() && !store.Converted()
 	})
 	return st, err

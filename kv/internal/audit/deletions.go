@@ -236,7 +236,9 @@ func (d *Deletions) Last() (slot uint64, logTime int64) { return d.decline.slot,
 // Shrinking returns the log time, in ns, of the last deletion that may be the beginning of a mass deletion, or 0.
 func (d *Deletions) Shrinking() (logTime int64) { return d.decline.shrinkingAt }
 
-// SetFilesHeld sets whether the member holds the files of a mass deletion.
+// SetFilesHeld sets whether the member holds the files of a mass deletion. While it does, and from a further
+// mass deletion until the next call, a trial declines each write in which DEL or UNLINK finds no key. After a flush, a logout
+// finds no session. If a trial answered it, no undo could know of it, and the session would return.
 func (d *Deletions) SetFilesHeld(held bool) {
 	d.decline.watched = true
 	d.decline.held = held
@@ -247,16 +249,19 @@ func (d *Deletions) Held() bool {
 	return d.decline.held
 }
 
-// Announced returns the last few mass deletions by clients, the oldest first.
+// Announced returns the last few mass deletions by clients, the oldest first. Unlike [Deletions.Last], it passes over
+// the work of a queue.
 func (d *Deletions) Announced() []deletions.Deletion { return d.culprits.Found() }
 
-// Past returns the last mass deletions that have left [Deletions.Announced]. The caller must not change them.
+// Past returns the last mass deletions that have left [Deletions.Announced], because they were undone or others took
+// their place. The caller must not change them.
 func (d *Deletions) Past() []deletions.Deletion { return d.culprits.Past() }
 
 // Undos returns the beginnings of the last few undos, the oldest first.
 func (d *Deletions) Undos() []undomark.Beginning { return d.undos.Beginnings() }
 
-// Recall adds an earlier result of [Deletions.Announced]. It leaves out those that are undone, or begin after a slot.
+// Recall adds an earlier result of [Deletions.Announced] after a restart, because a snapshot has none. It leaves
+// out those that are undone, or begin after a slot.
 func (d *Deletions) Recall(earlier []deletions.Deletion, slot uint64) {
 	d.culprits.Recall(slices.DeleteFunc(slices.Clone(earlier), func(old deletions.Deletion) bool {
 		return old.First.Slot > slot || slices.ContainsFunc(d.undone, func(m undomark.Mark) bool { return endsAnnouncement(m, old.First) })

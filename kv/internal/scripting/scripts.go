@@ -22,7 +22,7 @@ type Scripts struct {
 	Compiled program.Compiled
 	// QueryTime is the log time at which the present query runs, in ns.
 	QueryTime int64
-	// Trace, unless nil, sees each command of a script before its execution.
+	// Trace, unless nil, sees each command of a script before its execution. The arguments are valid only during the call.
 	Trace func(db uint8, args [][]byte)
 	// Observe, unless nil, learns whether a run has needed the log.
 	Observe func(name []byte, neededLog bool)

@@ -19,7 +19,7 @@ import (
 // observeHolds tells the present store whether rule 3 applies. It runs on the event loop.
 func (m *Member) observeHolds(r *replica.Replica) {
 	if !m.Options.Shardmaster() && !r.Paused() {
-		node.StoreOf(r).LogMissedDeletions(r.HoldsDeletion())
+		node.StoreOf(r).Deletions().SetFilesHeld(r.HoldsDeletion())
 	}
 }
 
