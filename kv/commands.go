@@ -39,7 +39,7 @@ func runningOnView(containers []*Spec) map[*Spec]bool {
 
 // storeCommands are the commands that need the store, and not only its keys.
 var storeCommands = command.Group("server", []command.Entry{
-	{Name: "diskv.watch", Arity: -2, Flags: ReadOnly | Fast | NoMulti | command.QueryOnly | command.KeysOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
+	{Name: "diskv.watch", Arity: -2, Flags: ReadOnly | Fast | NoMulti | command.QueryOnly | command.KeysOnly | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RO access"},
 		Run:    watch,
 		Syntax: "@key...", Group: "transactions", Since: "0.1.0", Complexity: "O(1)", Summary: "Return a token of the state of keys for DISKV.EXEC"},
 

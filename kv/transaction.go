@@ -19,9 +19,6 @@ func (e storeEnv) Group() shard.GroupID { return e.shards.Group() }
 // state. It is only a query: a token from the middle of a slot would miss
 // changes by the rest of the slot.
 func watch(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	for _, key := range c.Args[1:] {
 		if !c.Spend(c.Budget.Find(key)) {
 			return

@@ -19,7 +19,7 @@ const runsAlone = command.Write | command.NoData | command.Admin | command.NoScr
 
 // Commands are the commands of the feed and of the link, and those whose messages enter the feed.
 var Commands = command.Group("server", []command.Entry{
-	{Name: "diskv.feed", Arity: 2, Flags: runsAlone, Run: renewFeed, Level: release.ReplicaFeed,
+	{Name: "diskv.feed", Arity: 2, Flags: runsAlone | command.ArityOnly, Run: renewFeed, Level: release.ReplicaFeed,
 		Syntax: "seed", Since: "0.2.0", Complexity: "O(1)", Summary: "Keep the replication stream on; members send it"},
 	{Name: feedqueue.Command, Arity: -4, Flags: runsAlone, Run: feedMessages, Level: release.ReplicatedMessages,
 		Syntax: "((PUBLISH|SPUBLISH) channel message)...", Since: "0.7.0", Complexity: "O(N) where N is the number of messages.",
@@ -30,7 +30,7 @@ var Commands = command.Group("server", []command.Entry{
 		Run: changeLogin, Level: release.ReplicaOf,
 		Syntax: "(USER:name|PASSWORD:password|TLS:(YES|NO))",
 		Since:  "0.2.0", Complexity: "O(1)", Summary: "Change the login at the source; CONFIG SET sends it"},
-	{Name: "diskv.switchover", Arity: 3, Flags: runsAlone | command.Secret,
+	{Name: "diskv.switchover", Arity: 3, Flags: runsAlone | command.Secret | command.ArityOnly,
 		Run: editSwitchover, Level: release.Switchover,
 		Syntax: "phase edit", Since: "0.3.0", Complexity: "O(1)", Summary: "Change the state of a move; DISKV.MIGRATE sends it"},
 
@@ -152,7 +152,7 @@ const (
 // editSwitchover implements DISKV.SWITCHOVER phase edit. The phase is only for readers of the log, who do
 // not see the edit with its passwords.
 func editSwitchover(c *command.Call) {
-	if c.Checking() || !c.Spend(len(c.Args[2])) {
+	if !c.Spend(len(c.Args[2])) {
 		return
 	}
 	switch e, err := switchover.DecodeEdit(c.Args[2]); {

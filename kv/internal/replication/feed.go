@@ -76,7 +76,7 @@ func (f *Feed) Charge(pays bool) { f.recorder.Charge(pays) }
 // with its slot. After [indexdef.RepeatSeed] it also repeats the definitions of indexes.
 func renewFeed(c *command.Call) {
 	seed := c.Args[1]
-	if c.Checking() || !c.Spend(len(seed)) {
+	if !c.Spend(len(seed)) {
 		return
 	}
 	f, link, at := envOf(c).Replication()

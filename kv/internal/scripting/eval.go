@@ -45,7 +45,7 @@ var Commands = command.Group("scripting", []command.Entry{
 
 // scriptSubcommands are the subcommands of SCRIPT.
 var scriptSubcommands = command.Group("scripting", []command.Entry{
-	{Name: "exists", Arity: -3, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: scriptExists,
+	{Name: "exists", Arity: -3, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: scriptExists,
 		Syntax: "sha1...", Tips: "request_policy:all_shards response_policy:agg_logical_and",
 		Since: "2.6.0", Complexity: "O(N) where N is the number of digests.", Summary: "Tell which scripts the group has"},
 	{Name: "flush", Arity: -2, Flags: command.Write | command.NoData | command.NoScript | command.StoredPrograms, Run: scriptFlush,
@@ -53,12 +53,12 @@ var scriptSubcommands = command.Group("scripting", []command.Entry{
 		Since: "2.6.0", Complexity: "O(1)", Summary: "Remove all scripts of the group"},
 	{Name: "help", Arity: 2, Flags: command.ReadOnly | command.Loading | command.Stale, Run: scriptHelp,
 		Since: "5.0.0", Complexity: "O(1)", Summary: "Show the subcommands"},
-	{Name: "kill", Arity: 2, Flags: command.ReadOnly | command.NoScript, Run: kill,
+	{Name: "kill", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.ArityOnly, Run: kill,
 		Tips: "request_policy:all_shards response_policy:one_succeeded", Since: "2.6.0", Complexity: "O(1)", Summary: "Answer that no script is running"},
-	{Name: "load", Arity: 3, Flags: command.Write | command.NoData | command.DenyOOM | command.NoScript | command.StoredPrograms, Run: scriptLoad, Idle: command.InAnyForm,
+	{Name: "load", Arity: 3, Flags: command.Write | command.NoData | command.DenyOOM | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: scriptLoad, Idle: command.InAnyForm,
 		Syntax: "script", Tips: "request_policy:all_nodes response_policy:all_succeeded",
 		Since: "2.6.0", Complexity: "O(N) where N is the length of the script.", Summary: "Store a script for EVALSHA"},
-	{Name: "show", Arity: 3, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: scriptShow, Reply: command.OneValue, Level: release.ValkeyScripting,
+	{Name: "show", Arity: 3, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: scriptShow, Reply: command.OneValue, Level: release.ValkeyScripting,
 		Syntax: "sha1", Since: "8.0.0", Complexity: "O(N) where N is the length of the script.", Summary: "Return the source of a stored script"},
 })
 
@@ -229,9 +229,6 @@ func (s *Scripts) keep(c *command.Call, added *script.Script, kind program.Kind)
 
 // scriptLoad implements SCRIPT LOAD script.
 func scriptLoad(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	s, sha := of(c), script.Digest(c.Args[2], c.Budget.Pass)
 	if c.StopsAtChange && !s.programs().KeepsLoaded(sha, s.roomFor(c, program.Loaded)) {
 		c.NeedLog()
@@ -250,7 +247,7 @@ func scriptLoad(c *command.Call) {
 
 // scriptExists implements SCRIPT EXISTS sha1 ...
 func scriptExists(c *command.Call) {
-	if c.Checking() || !c.Spend(work.Key*len(c.Args)) {
+	if !c.Spend(work.Key * len(c.Args)) {
 		return
 	}
 	c.Out = resp.AppendArray(c.Out, len(c.Args)-2)
@@ -265,7 +262,7 @@ func scriptExists(c *command.Call) {
 
 // scriptShow implements SCRIPT SHOW sha1.
 func scriptShow(c *command.Call) {
-	if c.Checking() || !c.Spend(work.Key) {
+	if !c.Spend(work.Key) {
 		return
 	}
 	if s := of(c).programs().Script(LowerName(c.Args[2])); s != nil {
@@ -299,7 +296,5 @@ func flushPrograms(c *command.Call, wrongOption string, flush func(*program.Edit
 
 // kill implements SCRIPT KILL and FUNCTION KILL. No command runs during a script.
 func kill(c *command.Call) {
-	if !c.Checking() {
-		c.Fail("NOTBUSY No scripts in execution right now.")
-	}
+	c.Fail("NOTBUSY No scripts in execution right now.")
 }

@@ -16,10 +16,10 @@ import (
 
 // functionSubcommands are the subcommands of FUNCTION.
 var functionSubcommands = command.Group("scripting", []command.Entry{
-	{Name: "delete", Arity: 3, Flags: command.Write | command.NoScript | command.StoredPrograms, Run: functionDelete,
+	{Name: "delete", Arity: 3, Flags: command.Write | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: functionDelete,
 		Syntax: "library-name", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(N) where N is the number of its functions.", Summary: "Remove a library"},
-	{Name: "dump", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionDump, Reply: command.ManyValues,
+	{Name: "dump", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: functionDump, Reply: command.ManyValues,
 		Since: "7.0.0", Complexity: "O(N) where N is the length of all libraries.", Summary: "Return all libraries for FUNCTION RESTORE"},
 	{Name: "flush", Arity: -2, Flags: command.Write | command.NoScript | command.StoredPrograms, Run: functionFlush,
 		Syntax: "[ASYNC|SYNC]", Tips: "request_policy:all_shards response_policy:all_succeeded",
@@ -35,7 +35,7 @@ var functionSubcommands = command.Group("scripting", []command.Entry{
 			"RESTORE <dump> [APPEND|FLUSH|REPLACE]", "    Store the libraries of a dump.",
 			"STATS", "    Count libraries and functions."),
 		Since: "7.0.0", Complexity: "O(1)", Summary: "Show the subcommands"},
-	{Name: "kill", Arity: 2, Flags: command.ReadOnly | command.NoScript, Run: kill,
+	{Name: "kill", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.ArityOnly, Run: kill,
 		Tips: "request_policy:all_shards response_policy:one_succeeded", Since: "7.0.0", Complexity: "O(1)", Summary: "Answer that no function is running"},
 	{Name: "list", Arity: -2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionList, Reply: command.ManyValues,
 		Syntax: "[LIBRARYNAME:library-name-pattern] [WITHCODE]", Tips: "nondeterministic_output_order",
@@ -46,7 +46,7 @@ var functionSubcommands = command.Group("scripting", []command.Entry{
 	{Name: "restore", Arity: -3, Flags: command.Write | command.DenyOOM | command.NoScript | command.StoredPrograms, Run: functionRestore,
 		Syntax: "serialized-value [FLUSH|APPEND|REPLACE]", Tips: "request_policy:all_shards response_policy:all_succeeded",
 		Since: "7.0.0", Complexity: "O(N) where N is the length of the dump.", Summary: "Store the libraries of a dump"},
-	{Name: "stats", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms, Run: functionStats,
+	{Name: "stats", Arity: 2, Flags: command.ReadOnly | command.NoScript | command.StoredPrograms | command.ArityOnly, Run: functionStats,
 		Tips:  "request_policy:all_shards response_policy:special nondeterministic_output",
 		Since: "7.0.0", Complexity: "O(1)", Summary: "Count libraries and functions"},
 })
@@ -111,9 +111,6 @@ func loadLibrary(c *command.Call, source []byte) *script.Library {
 
 // functionDelete implements FUNCTION DELETE library.
 func functionDelete(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	if changePrograms(c, func(e *program.Edit) error { return e.Delete(string(c.Args[2])) }) {
 		c.OK()
 	}
@@ -136,9 +133,6 @@ func atMost(c *command.Call, n int) bool {
 
 // functionStats implements FUNCTION STATS.
 func functionStats(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	counts := of(c).programs().Counts()
 	c.Out = resp.AppendMap(c.Out, 2)
 	c.Out = resp.AppendNull(resp.AppendBulkString(c.Out, "running_script"))
@@ -248,9 +242,6 @@ func functionRestore(c *command.Call) {
 
 // functionDump implements FUNCTION DUMP.
 func functionDump(c *command.Call) {
-	if c.Checking() {
-		return
-	}
 	p := of(c).programs()
 	switch {
 	case !c.Spend(4 * int(p.LibraryBytes())):

@@ -7,7 +7,7 @@ const runsAlone = command.Write | command.NoData | command.Admin | command.NoScr
 
 // Commands are the commands that change users and settings.
 var Commands = command.Group("server", []command.Entry{
-	{Name: "diskv.acl", Arity: -3, Flags: runsAlone, Run: editUsers,
+	{Name: "diskv.acl", Arity: -3, Flags: runsAlone | command.ArityOnly, Run: editUsers,
 		Syntax: "edit arg...",
 		Since:  "0.1.0", Complexity: "O(N) where N is the number of users.", Summary: "Change the users of the group; only members send it"},
 	{Name: "diskv.settings", Arity: -3, Flags: runsAlone, Run: changeSettings,

@@ -65,9 +65,6 @@ func editUsers(c *command.Call) {
 	for _, arg := range c.Args {
 		cost += work.Visit + work.Hash*len(arg)
 	}
-	if c.Checking() {
-		return
-	}
 	if command.Is(c.Args[1], "LOAD") && c.Has(release.UserFiles) {
 		cost += loadCost(c.Args[2:])
 	}
