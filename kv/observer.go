@@ -2,6 +2,7 @@ package kv
 
 import (
 	"iter"
+	"slices"
 
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/exec"
@@ -120,4 +121,16 @@ func (s *Store) invalidateCaches(a *exec.Request) {
 	if a != nil {
 		o.finalReads(a.Transaction)
 	}
+}
+
+// Listen sets the receiver of all further publications, which may keep them. It gets them
+// after the success of their command. It is no part of the state.
+func (s *Store) Listen(listener func(Publication)) { s.exec.Publisher.Listener = listener }
+
+// MayPublish reports whether the command, or a part of the transaction, can publish through the log.
+func (p *Prepared) MayPublish() bool {
+	if p.transaction != nil {
+		return p.Write && slices.ContainsFunc(p.transaction.Commands, func(c request.Part) bool { return c.Spec.MayPublish() })
+	}
+	return p.Write && p.Spec.MayPublish()
 }

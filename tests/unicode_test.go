@@ -46,7 +46,7 @@ var caseUsers = map[string]int{
 	"internal/state/upstream/state.go":        1,
 	"internal/redis/valkeyjson/valkeyjson.go": 6,
 	"kv/admission.go":                         1,
-	"kv/internal/scripting/debug.go":          1,
+	"kv/internal/scripting/commands.go":       1,
 	"kv/internal/command/permission.go":       2,
 	"kv/internal/command/spec.go":             1,
 	"kv/internal/command/syntax.go":           2,

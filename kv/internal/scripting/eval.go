@@ -1,6 +1,7 @@
 package scripting
 
 import (
+	"maps"
 	"slices"
 
 	"diskv/internal/redis/resp"
@@ -8,6 +9,7 @@ import (
 	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/program"
+	"diskv/kv/internal/request"
 	"diskv/kv/internal/work"
 )
 
@@ -297,4 +299,27 @@ func flushPrograms(c *command.Call, wrongOption string, flush func(*program.Edit
 // kill implements SCRIPT KILL and FUNCTION KILL. No command runs during a script.
 func kill(c *command.Call) {
 	c.Fail("NOTBUSY No scripts in execution right now.")
+}
+
+// Only the log can protect a script from eviction, and EVALSHA_RO never goes through it. So the member logs a SCRIPT EXISTS for
+// such calls, which counts as a use there. Nobody waits for it.
+
+func (s *Scripts) noteUse(sha string) {
+	if s.uses == nil {
+		s.uses = map[string]struct{}{}
+	}
+	s.uses[sha] = struct{}{}
+}
+
+// TakeUses removes the noted uses, and returns the command that tells the group about them, or nil.
+func (s *Scripts) TakeUses() []byte {
+	if len(s.uses) == 0 {
+		return nil
+	}
+	cmd := request.Command{User: request.Member, Args: [][]byte{[]byte("SCRIPT"), []byte("EXISTS")}}
+	for _, sha := range slices.Sorted(maps.Keys(s.uses)) {
+		cmd.Args = append(cmd.Args, []byte(sha))
+	}
+	s.uses = nil
+	return cmd.Append(nil)
 }

@@ -13,7 +13,7 @@ import (
 	"diskv/server/node"
 )
 
-// While the memory is full, a growing write has a trial (trial.go), in which the store refuses it as the log would (kv/early_refusal.go).
+// While the memory is full, a growing write has a trial (trial.go), in which the store refuses it as the log would (kv/dry_run.go).
 // It then takes no slot and no session. Three rules keep that cheap and safe:
 //
 //  1. Workers go on in full memory, and a trial would only delay them. So the kinds of writes that have last passed get none.
