@@ -67,3 +67,20 @@ func (s *Spec) needDatabases(r *acl.Request, at Place, args [][]byte) {
 		r.UsesDB = r.UsesDB || slices.ContainsFunc(r.FormerCategories, func(c string) bool { return c == "@keyspace" || c == "@read" || c == "@write" })
 	}
 }
+
+// Follower is a watcher of the space that keeps something for each database, even for one without keys.
+type Follower interface {
+	// Flushing precedes the flush of a database.
+	Flushing(db uint8)
+	// Swapping precedes the exchange of two databases.
+	Swapping(a, b uint8)
+}
+
+// Followers yields the watchers that are followers.
+func (c *Call) Followers(yield func(Follower) bool) {
+	for _, w := range c.Space.Watchers() {
+		if f, ok := w.(Follower); ok && !yield(f) {
+			return
+		}
+	}
+}

@@ -2,6 +2,7 @@ package command
 
 import (
 	"cmp"
+	"slices"
 
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
@@ -76,3 +77,45 @@ func Group(name string, entries []Entry) []*Spec {
 	}
 	return specs
 }
+
+// Idle reports whether a write with these arguments often changes nothing, such as a pop from an empty queue. A member may then try
+// it outside the log. Its reply must show that case, by a null, a zero or no elements: see package idlewrite.
+type Idle func(args [][]byte) bool
+
+// InAnyForm is the [Idle] of a write whose options do not matter.
+func InAnyForm([][]byte) bool { return true }
+
+// maxIdleArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.
+const maxIdleArgs = 16
+
+// HasIdleForm reports whether the command has an [Entry.Idle], or one of its subcommands has.
+func (s *Spec) HasIdleForm() bool {
+	return s.idle != nil || slices.ContainsFunc(s.Subcommands, (*Spec).HasIdleForm)
+}
+
+// IsOftenIdle asks [Entry.Idle] about some arguments, which begin with the name.
+func (s *Spec) IsOftenIdle(args [][]byte) bool {
+	idle := Of(s, args).idle
+	return idle != nil && len(args) <= maxIdleArgs && idle(args)
+}
+
+// Refund says where a pop that does not block has taken its elements. The store puts them back there if a proxy cannot
+// deliver the reply. It gets the arguments of a command that has succeeded.
+//
+// A blocking pop has none, because it states the same in its [Demand].
+type Refund func(args [][]byte) Source
+
+// Source is the result of a [Refund].
+type Source struct {
+	Type   keyspace.Type // a list, a set or a sorted set
+	AtTail bool          // of a list
+	// KeyInReply means that the reply is a pair of the key and the elements, which a set cannot have. Otherwise it has only
+	// the elements, and the first argument is the key.
+	KeyInReply bool
+}
+
+// RefundTo returns the [Refund] of a pop whose arguments do not matter.
+func RefundTo(s Source) Refund { return func([][]byte) Source { return s } }
+
+// RefundOf returns [Entry.Refund] of a command.
+func RefundOf(s *Spec) Refund { return s.refund }

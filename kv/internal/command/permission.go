@@ -158,3 +158,16 @@ func (s *Spec) impliedCategories() []string {
 	}
 	return append(names, "@slow")
 }
+
+// Permits returns the check of the user's access to a key that the command does not name, or nil if the user has it to all keys.
+func (c *Call) Permits(access acl.Access) func(key []byte) bool {
+	if !c.Restricted || access == acl.Read && c.MayReadAll() {
+		return nil
+	}
+	r := c.Spec.needs(c.place(), c.Args, c.Spec.ownKeys)
+	r.Keys = []acl.Key{{Access: access}}
+	return func(key []byte) bool {
+		r.Keys[0].Name = key
+		return c.User.Check(&r, c.Budget).Reason == acl.Allowed
+	}
+}

@@ -280,10 +280,8 @@ func (z *SortedSet) filterIndex(n int, first, last Scored) {
 	z.Entries = out.Flush()
 }
 
-// The size of a score in a key.
-const (
-	ScoreBytes = 8
-)
+// ScoreBytes is the size of a score in a key.
+const ScoreBytes = 8
 
 // ScoreOrder maps scores to integers of the same order. Both zeros become one.
 func ScoreOrder(score float64) uint64 {

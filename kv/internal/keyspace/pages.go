@@ -6,11 +6,9 @@ import (
 	"diskv/kv/internal/paged"
 )
 
-const (
-	// MaxFlat is the length of the longest string without pages. The length alone decides, so
-	// charges may depend on the form of a string.
-	MaxFlat = 16 << 10
-)
+// MaxFlat is the length of the longest string without pages. The length alone decides, so
+// charges may depend on the form of a string.
+const MaxFlat = 16 << 10
 
 // Paged reports whether the item is a string in pages.
 func (it Item) Paged() bool { return it.Large() != nil && it.Kind() == TypeString }

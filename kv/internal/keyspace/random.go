@@ -5,9 +5,8 @@ import (
 	"math/rand/v2"
 )
 
-const (
-	randomExact = 4096
-)
+// randomExact is the number of keys up to which each key of a shard has the same chance.
+const randomExact = 4096
 
 // Effort describes the work of [Database.Random] within a shard. It depends on the keys, but not on the shape of their tree.
 type Effort struct {

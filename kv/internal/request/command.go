@@ -465,3 +465,14 @@ func IsCounted(encoded []byte) bool {
 	_, counted := cutMark(encoded, countedMark)
 	return counted
 }
+
+// Audience is a set of kinds of subscribers that a group may have.
+type Audience uint8
+
+// The kinds of subscribers.
+const (
+	ChannelAudience Audience = 1 << iota // of channels or patterns
+	ShardAudience                        // of shard channels
+
+	FullAudience = ChannelAudience | ShardAudience
+)

@@ -134,3 +134,12 @@ func matchClass(pattern []byte, p int, b byte) (ok bool, next int) {
 	}
 	return found != negated, min(p+1, len(pattern))
 }
+
+// Match implements [acl.Matcher].
+func (b *Budget) Match(pattern, name []byte) bool {
+	g := Glob{Pattern: pattern, Budget: b}
+	return g.Match(name) && !b.Overdrawn()
+}
+
+// Visit implements [acl.Matcher].
+func (b *Budget) Visit(rules int) bool { return b.Spend(Rule * rules) }

@@ -87,10 +87,8 @@ func Sort(n, size int) int { return bits.Len(uint(n)) * (24*n + size/16) }
 // Copy returns the work to pass n entries with size bytes through a builder.
 func Copy(n, size int) int { return Edit + n*Step + size }
 
-// Work on streams.
-const (
-	Row = 384 // to convert a row of a stream
-)
+// Row is the work to convert a row of a stream.
+const Row = 384
 
 // Work on positions.
 const (
@@ -115,18 +113,14 @@ const LeafBytes = 1 << 10
 // Rule is the work to look at one rule of a user.
 const Rule = 32
 
-// Work on programs.
-const (
-	Program = 4 * Key // to copy the paths of the trees for a change
-)
+// Program is the work to copy the paths of the trees for a change of the programs.
+const Program = 4 * Key
 
 // Publish is the work of a publication beside its bytes.
 const Publish = 256
 
-// Work on scores.
-const (
-	Score = 96 // to parse or format a usual score
-)
+// Score is the work to parse or format a usual score.
+const Score = 96
 
 // ID is the work to parse an ID.
 const ID = 256

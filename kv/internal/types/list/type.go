@@ -26,6 +26,7 @@ func (Type) Commands() []*command.Spec { return listCommands }
 
 var (
 	_ value.InParts = Type{}
+	_ value.Merger  = Type{}
 )
 
 // Check implements [value.Type].
@@ -152,4 +153,18 @@ func fitsOneNode(setting int64, elements seq.Seq) bool {
 		room -= len(e.Key) + perElement
 		return room >= 0
 	})
+}
+
+// Length implements [value.Merger].
+func (Type) Length(v *draft.Collection) int { return v.Len() }
+
+// Merge implements [value.Merger]. All elements arrive at once, so consumers take them in their order.
+func (Type) Merge(to, from *draft.Collection, left bool) (rest int) {
+	at, event := to.Len(), "rpush"
+	if left {
+		at, event = 0, "lpush"
+	}
+	to.Adopt(at, from, 0, from.Len())
+	to.Save(event)
+	return 0
 }
