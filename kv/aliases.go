@@ -136,7 +136,7 @@ const FullAudience = request.FullAudience
 
 // The limits of a command and of a transaction at feature level 0.1.
 const (
-	MaxFirstArgs   = request.MaxFirstArgs
+	MaxFirstArgs   = command.MaxArgs
 	MaxTransaction = request.MaxTransaction
 	MaxWatched     = request.MaxWatched
 )

@@ -3,7 +3,6 @@ package audit
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -68,7 +67,7 @@ const (
 
 // Misfits returns the counted calls, by command.
 func (k *ClusterCheck) Misfits() (all []Misfit) {
-	for m := range maps.Values(k.byKind) {
+	for _, m := range k.byKind {
 		all = append(all, *m)
 	}
 	if k.databaseCalls > 0 {

@@ -245,9 +245,7 @@ func (d *Deletions) SetFilesHeld(held bool) {
 }
 
 // Held reports whether an undo has to see a deletion without effect.
-func (d *Deletions) Held() bool {
-	return d.decline.held
-}
+func (d *Deletions) Held() bool { return d.decline.held }
 
 // Announced returns the last few mass deletions by clients, the oldest first. Unlike [Deletions.Last], it passes over
 // the work of a queue.

@@ -59,14 +59,7 @@ func (v Value) Memory() (bytes, spillable int64) {
 	if !v.Exists() {
 		return 0, 0
 	}
-	bytes = int64(v.item.Length()) + keyspace.ItemMemory
-	if v.item.Expiry() != 0 {
-		bytes += keyspace.DeadlineMemory
-	}
-	if v.item.HasDates() {
-		bytes += keyspace.DeadlineMemory
-	}
-	return bytes, v.item.Spillable().Spared()
+	return v.item.Memory(), v.item.Spillable().Spared()
 }
 
 // Load returns the key with its value, which it may have to read from disk. The key must exist.

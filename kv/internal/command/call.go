@@ -441,7 +441,7 @@ func (c *Call) Note(key []byte, act keyspace.Act) {
 
 // noteAsked tells a history of the keys that a write was to change, unless its reply is an error.
 func (c *Call) noteAsked(spec *Spec, reply []byte) {
-	if len(reply) > 0 && reply[0] == '-' {
+	if FailedAt(reply, 0) {
 		return
 	}
 	for n, key := range spec.ownKeys(c.Args) {

@@ -120,7 +120,7 @@ func OptionKeys(s *Spec, args [][]byte) (store int, patterns bool) {
 			store = i
 		case Is(arg, "BY") || Is(arg, "GET"):
 			i++
-			patterns = patterns || bytes.IndexByte(args[i][:min(len(args[i]), keyspace.MaxKey+1)], '*') >= 0
+			patterns = patterns || bytes.IndexByte(Cut(args[i], keyspace.MaxKey+1), '*') >= 0
 		}
 	}
 	return store, patterns

@@ -96,7 +96,7 @@ func Of(s *Spec, args [][]byte) *Spec {
 		return s
 	}
 	for _, sub := range s.Subcommands {
-		if strings.EqualFold(sub.Name, string(args[1][:min(len(args[1]), MaxName)])) {
+		if strings.EqualFold(sub.Name, string(Cut(args[1], MaxName))) {
 			return sub
 		}
 	}

@@ -69,12 +69,7 @@ func OpenDictionary(c *command.Call, key []byte, kind keyspace.Type) Dictionary 
 func (d *Dictionary) Hashed() bool { return d.Entries.Form == HashedForm }
 
 // Name returns the field or member of an entry.
-func (d *Dictionary) Name(e seq.Entry) []byte {
-	if d.Hashed() {
-		return e.Key[HashBytes:]
-	}
-	return e.Key
-}
+func (d *Dictionary) Name(e seq.Entry) []byte { return NameIn(&d.Entries, e) }
 
 // NameIn is [Dictionary.Name] for the entries of a stored value.
 func NameIn(entries *seq.Seq, e seq.Entry) []byte {

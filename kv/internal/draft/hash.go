@@ -288,9 +288,7 @@ func (h *Hash) RemoveAll(names [][]byte) int {
 func (h *Hash) Stored() Dictionary {
 	d := h.stored
 	if h.HasDates() {
-		var copied int
-		d.Entries, copied = h.dates.Undated()
-		d.C.Spend(d.editWork() + copyWork*copied)
+		d.convert(h.dates.Undated())
 	}
 	return d
 }

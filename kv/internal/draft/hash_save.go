@@ -82,17 +82,19 @@ func (h *Hash) applyChanges() {
 	rows.applyTo(&d.Collection)
 	if dates == 0 && d.C.Going() {
 		left := dated.Read(d.Entries)
-		var copied int
-		d.Entries, copied = left.Undated()
-		d.C.Spend(d.editWork() + copyWork*copied)
+		d.convert(left.Undated())
 	}
 }
 
 // beginDates gives a hash the form with dates. The caller adds the first one.
 func (d *Dictionary) beginDates() {
 	d.enlarge()
-	var copied int
-	d.Entries, copied = dated.Begin(d.Entries)
+	d.convert(dated.Begin(d.Entries))
+}
+
+// convert takes the entries of the hash in another form, and pays for the bytes that were copied for them.
+func (d *Dictionary) convert(entries seq.Seq, copied int) {
+	d.Entries = entries
 	d.C.Spend(d.editWork() + copyWork*copied)
 }
 

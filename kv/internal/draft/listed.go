@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"hash/crc32"
 	"slices"
 
 	"diskv/internal/data/seq"
@@ -53,7 +52,7 @@ func (d *Dictionary) fillListed(entries []seq.Entry) bool {
 	var table [2 * listedSet]uint8 // by hash: 1 plus the index of a kept member
 	kept := entries[:0]
 	for _, e := range entries {
-		at := uint8(crc32.Checksum(e.Key, castagnoli))
+		at := uint8(HashOf(e.Key))
 		for table[at] != 0 && !sameKey(kept[table[at]-1], e) {
 			at++
 		}

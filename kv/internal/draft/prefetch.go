@@ -2,7 +2,6 @@ package draft
 
 import (
 	"encoding/binary"
-	"hash/crc32"
 
 	"diskv/internal/data/seq"
 	"diskv/kv/internal/keyspace"
@@ -29,7 +28,7 @@ func (p *Prefetcher) Add(it keyspace.Item, first, second []byte) {
 		}
 	}
 	// 0xff stands for the name, so a leaf that begins with the same hash counts as the place.
-	p.paths.Add(entries, append(binary.BigEndian.AppendUint32(start, crc32.Checksum(first, castagnoli)), 0xff))
+	p.paths.Add(entries, append(binary.BigEndian.AppendUint32(start, HashOf(first)), 0xff))
 }
 
 // Run loads the memory for the noted commands, and forgets them.

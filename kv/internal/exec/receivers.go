@@ -5,7 +5,6 @@ import (
 	"diskv/internal/state/audience"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/request"
-	"diskv/kv/internal/work"
 )
 
 // The prices of reading a stamp: for each of its bytes, and for each argument that it covers. They belong
@@ -20,8 +19,7 @@ func (e *Executor) Receivers(c *command.Call, scope Scope, channel []byte) int64
 		kind, possible = audience.ShardChannel, request.ShardAudience
 	}
 	if counter := e.Counter(c); counter != nil {
-		match := func(pattern, name []byte) bool { return (&work.Glob{Pattern: pattern, Budget: c.Budget}).Match(name) }
-		if n, known := counter.Count(kind, channel, match); known {
+		if n, known := counter.Count(kind, channel, c.Budget.Match); known {
 			return n
 		}
 	}

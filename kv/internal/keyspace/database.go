@@ -153,11 +153,9 @@ func (s *Space) TakeOver(from *Space) {
 		s.Keys += next.Keys
 		s.Expires += next.Expires
 		s.Dated += next.Dated
-		for _, d := range &next.Shards {
-			if d != nil {
-				s.Bytes += d.Bytes
-				s.Spillable.Add(d.Spillable)
-			}
+		for _, d := range next.Occupied(0, shard.Count-1) {
+			s.Bytes += d.Bytes
+			s.Spillable.Add(d.Spillable)
 		}
 	}
 }

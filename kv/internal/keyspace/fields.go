@@ -116,17 +116,10 @@ func (it Item) Dates() dated.Hash { return dated.Read(it.Entries()) }
 // AscendLapsing calls visit with the hashes that have a date at or before now, until visit returns
 // false. It reports whether visit never did.
 func (d *ShardData) AscendLapsing(now int64, visit func(it Item) bool) bool {
-	more := true
-	if d.Deadlines.Fields != nil {
-		d.Deadlines.Fields.Ascend(func(first Deadline) bool {
-			if first.At > now {
-				return false
-			}
-			more = visit(first.Item)
-			return more
-		})
+	if d.Deadlines.Fields == nil {
+		return true
 	}
-	return more
+	return d.Deadlines.Fields.ascendTo(now, func(first Deadline) bool { return visit(first.Item) })
 }
 
 // AscendLapsing is [ShardData.AscendLapsing] for all shards.

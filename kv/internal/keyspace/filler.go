@@ -51,7 +51,7 @@ func (r *Run) Seal() {
 		}
 		r.deadlines = append(r.deadlines, it.Deadline())
 	}
-	slices.SortFunc(r.deadlines, CompareDeadlines)
+	slices.SortFunc(r.deadlines, compareDeadlines)
 }
 
 // Spiller moves the values of a restore to files.

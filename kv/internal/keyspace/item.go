@@ -224,17 +224,6 @@ type Deadline struct {
 // Deadline returns the item's entry in the expiry index.
 func (it Item) Deadline() Deadline { return Deadline{it.Expiry(), it} }
 
-// CompareDeadlines has the order of the expiry index.
-func CompareDeadlines(a, b Deadline) int {
-	if deadlineLess(a, b) {
-		return -1
-	}
-	if deadlineLess(b, a) {
-		return 1
-	}
-	return 0
-}
-
 // Sizes of the entries in an image, which the account of bytes follows.
 const (
 	EntryOverhead = 25 // bytes of an item besides its key and value

@@ -91,7 +91,7 @@ func (n *Net) visit(number uint8, key []byte, yield func(NetChange) bool) bool {
 	c := NetChange{DB: number}
 	c.After, _ = n.space.DBs[number].Get(id, key)
 	if first := n.edits[start].firstOf(key); first == nil {
-		c.Before = start.lookup(id, key)
+		c.Before, _ = start.Get(id, key)
 	} else if first.Existed {
 		c.Before = first.Before
 	}
@@ -134,27 +134,17 @@ func (n *Net) keys(number uint8) iter.Seq[[]byte] {
 			}
 		}
 		for key := range end.keys {
-			isNew := e.firstOf(key) == nil && start.lookup(shard.Of(key), key) == Item{}
-			if isNew && !yield(key) {
+			_, existed := start.Get(shard.Of(key), key)
+			if !existed && e.firstOf(key) == nil && !yield(key) {
 				return
 			}
 		}
 	}
 }
 
-func (c *content) lookup(id shard.ID, key []byte) (it Item) {
-	if d := c.Shards[id]; d != nil {
-		it, _ = d.get(key)
-	}
-	return it
-}
-
 func (c *content) keys(yield func([]byte) bool) {
-	if c.Keys == 0 {
-		return
-	}
-	for _, d := range &c.Shards {
-		if d != nil && !d.Read(func(it Item) bool { return yield(it.Key()) }) {
+	for _, d := range c.Occupied(0, shard.Count-1) {
+		if !d.Read(func(it Item) bool { return yield(it.Key()) }) {
 			return
 		}
 	}

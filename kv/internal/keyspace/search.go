@@ -42,8 +42,8 @@ func (d *ShardData) find(key []byte) (n *node, index int, found bool) {
 	return n, index, false
 }
 
-// get returns the item of a key.
-func (d *ShardData) get(key []byte) (Item, bool) {
+// Lookup returns the item of a key.
+func (d *ShardData) Lookup(key []byte) (Item, bool) {
 	if n, i, found := d.locate(key); found {
 		return n.Items[i], true
 	}
@@ -95,7 +95,7 @@ type Place struct {
 // the place proves neither.
 func (p *Place) Get(key []byte) (it Item, known bool) {
 	if p.byTags {
-		it, _ = p.Shard.get(key)
+		it, _ = p.Shard.Lookup(key)
 		return it, true
 	}
 	order := 1

@@ -39,7 +39,7 @@ func TestSearchesAgreeWithTheLibrary(t *testing.T) {
 				if d != nil {
 					d.ascending = i%5 == 0
 					want, _ = d.Items.Get(At(key(asked)))
-					it, found := d.get(key(asked))
+					it, found := d.Lookup(key(asked))
 					require.True(t, it == want && found == (want != Item{}), "key %d of shard %d", asked, k)
 				}
 				it, known := places[k].Get(key(asked))

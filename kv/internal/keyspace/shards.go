@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"cmp"
 	"slices"
 
 	"diskv/internal/data/piece"
@@ -124,12 +125,12 @@ func (s *Space) Own(d *ShardData) *ShardData {
 }
 
 // Get returns the item of a key, even if it has expired.
-func (db *Database) Get(id shard.ID, key []byte) (Item, bool) {
-	d := db.Shards[id]
+func (c *content) Get(id shard.ID, key []byte) (Item, bool) {
+	d := c.Shards[id]
 	if d == nil {
 		return Item{}, false
 	}
-	return d.get(key)
+	return d.Lookup(key)
 }
 
 // Put stores an item as changed now, and returns the previous item of its key. The item's tree
@@ -233,7 +234,7 @@ func (s *Space) drop(db *Database, id shard.ID, key []byte) (old Item, existed b
 		return Item{}, false
 	}
 	if d.Generation != s.Generation {
-		if _, found := d.get(key); !found {
+		if _, found := d.Lookup(key); !found {
 			return Item{}, false // no need to clone the shard
 		}
 		d = s.Mutable(db, id)
@@ -309,8 +310,13 @@ func (db *Database) AscendExpired(now int64, visit func(d Deadline) bool) {
 // AscendExpired calls visit with every deadline at or before now, until visit
 // returns false. It reports whether visit never did.
 func (d *ShardData) AscendExpired(now int64, visit func(d Deadline) bool) bool {
+	return d.Deadlines.ascendTo(now, visit)
+}
+
+// ascendTo is [ShardData.AscendExpired] for the deadlines of keys or of fields.
+func (t *DeadlineTree) ascendTo(now int64, visit func(d Deadline) bool) bool {
 	more := true
-	d.Deadlines.Ascend(func(d Deadline) bool {
+	t.Ascend(func(d Deadline) bool {
 		if d.At > now {
 			return false
 		}
@@ -328,4 +334,11 @@ func deadlineLess(a, b Deadline) bool {
 		return a.At < b.At
 	}
 	return itemLess(a.Item, b.Item)
+}
+
+func compareDeadlines(a, b Deadline) int {
+	if a.At != b.At {
+		return cmp.Compare(a.At, b.At)
+	}
+	return piece.Compare(a.Item.Key(), b.Item.Piece)
 }

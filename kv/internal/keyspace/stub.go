@@ -222,6 +222,3 @@ func (s *Space) Exchange(d *ShardData, it Item) {
 	}
 	s.Recount(d, old, it)
 }
-
-// Lookup returns the item of a key.
-func (d *ShardData) Lookup(key []byte) (Item, bool) { return d.get(key) }

@@ -26,7 +26,7 @@ func TestTagsFollowEveryEdit(t *testing.T) {
 			f.Add(&d, key)
 		}
 		for k, place := range f.Run(nil) {
-			direct, _ := d.get(keys[k])
+			direct, _ := d.Lookup(keys[k])
 			prefetched, known := place.Get(keys[k])
 			if direct != model[k] || prefetched != model[k] || !known {
 				t.Fatalf("wrong item for key %s among %d", keys[k], len(model))

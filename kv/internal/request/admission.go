@@ -97,7 +97,7 @@ func (a *Admission) Admit(table *Table, args [][]byte, pace *Pacer) (refusal str
 
 // AdmitAs is Admit for a resolved command. It checks the keys, and each command of a transaction.
 func (a *Admission) AdmitAs(table *Table, s *command.Spec, args [][]byte, pace *Pacer) (refusal string) {
-	a.Spec, a.long = s, len(args) > MaxFirstArgs || command.LevelWith(s, len(args)) > s.Level()
+	a.Spec, a.long = s, len(args) > command.MaxArgs || command.LevelWith(s, len(args)) > s.Level()
 	if command.IsTransaction(s) {
 		refusal = a.takeTransaction(table, args, pace)
 	} else {

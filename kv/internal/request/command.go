@@ -339,7 +339,7 @@ func (c *Command) Decode(b []byte, level release.Level) error {
 	switch {
 	case n == 0:
 		r.Fail(errNoArgs)
-	case n > MaxFirstArgs && level < release.UnboundedArguments:
+	case n > command.MaxArgs && level < release.UnboundedArguments:
 		r.Fail(errManyArgs)
 	}
 	if r.Err() != nil {

@@ -2,6 +2,7 @@ package request
 
 import (
 	"fmt"
+	"maps"
 	"math/bits"
 	"slices"
 	"strings"
@@ -13,8 +14,7 @@ import (
 
 // Table finds commands by name. It never changes.
 type Table struct {
-	specs  []*command.Spec
-	byName map[string]*command.Spec
+	specs []*command.Spec
 	// slots is a hash table with linear probing. It spares a look-up the conversion to lower case.
 	// Its length is a power of two, and most slots are nil.
 	slots []*command.Spec
@@ -23,14 +23,12 @@ type Table struct {
 // NewTable returns a table of specs. If two have the same name, the later one
 // counts.
 func NewTable(specs ...*command.Spec) *Table {
-	t := &Table{byName: make(map[string]*command.Spec, len(specs))}
+	byName := make(map[string]*command.Spec, len(specs))
 	for _, s := range specs {
-		t.byName[s.Name] = s
+		byName[s.Name] = s
 	}
-	for _, s := range t.byName {
-		t.specs = append(t.specs, s)
-	}
-	slices.SortFunc(t.specs, func(a, b *command.Spec) int { return strings.Compare(a.Name, b.Name) })
+	t := new(Table)
+	t.specs = slices.SortedFunc(maps.Values(byName), func(a, b *command.Spec) int { return strings.Compare(a.Name, b.Name) })
 	t.slots = make([]*command.Spec, 4<<bits.Len(uint(len(t.specs))))
 	for _, s := range t.specs {
 		i := t.firstSlot([]byte(s.Name))
@@ -73,7 +71,7 @@ func spells(name []byte, lower string) bool {
 func (t *Table) With(specs ...*command.Spec) *Table {
 	all := slices.Clone(t.specs)
 	for _, s := range specs {
-		if own, ok := t.byName[s.Name]; ok && len(own.Subcommands) > 0 {
+		if own, ok := t.Lookup([]byte(s.Name)); ok && len(own.Subcommands) > 0 {
 			merged := *s
 			merged.Subcommands = slices.Clone(own.Subcommands)
 			for _, sub := range s.Subcommands {

@@ -215,12 +215,10 @@ func TransactionKeys(table *Table, args [][]byte) [][]byte {
 	}
 	var keys [][]byte
 	add := func(key []byte) {
-		for _, k := range keys[max(0, len(keys)-16):] { // consecutive commands often name the same key
-			if bytes.Equal(k, key) {
-				return
-			}
+		recent := keys[max(0, len(keys)-16):] // consecutive commands often name the same key
+		if !slices.ContainsFunc(recent, func(k []byte) bool { return bytes.Equal(k, key) }) {
+			keys = append(keys, key)
 		}
-		keys = append(keys, key)
 	}
 	if len(args[1]) > 0 {
 		add(args[1])

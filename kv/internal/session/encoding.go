@@ -35,19 +35,15 @@ const (
 	entryOverhead = 40 // bytes of a session in an image, besides its reply and owner
 )
 
-func (e *Session) flags() (flags byte) {
+// appendHead appends the fields with which both encodings begin.
+func (e *Session) appendHead(dst []byte, effect Effect) []byte {
+	flags := byte(effect.Kind) << kindShift
 	if e.Reply == nil {
-		flags = withoutReply
+		flags |= withoutReply
 	}
 	if e.Owner != "" {
 		flags |= withOwner
 	}
-	return flags
-}
-
-// appendHead appends the fields with which both encodings begin.
-func (e *Session) appendHead(dst []byte, effect Effect) []byte {
-	flags := e.flags() | byte(effect.Kind)<<kindShift
 	if effect.Held {
 		flags |= withHold
 	}

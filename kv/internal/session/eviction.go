@@ -5,7 +5,6 @@ import (
 	"math"
 
 	"diskv/internal/ordered"
-	"diskv/kv/internal/keyspace"
 )
 
 // The memory for sessions is bounded, by their number and by the bytes of their replies. At the limit the
@@ -46,8 +45,6 @@ func idleLess(a, b idleSession) bool {
 	}
 	return a.id.Compare(b.id) < 0
 }
-
-func newIdle() ordered.Tree[idleSession] { return ordered.New(keyspace.Degree, idleLess) }
 
 func (e *Session) idle() idleSession {
 	i := idleSession{class: large, used: e.Used, id: e.ID}
@@ -134,7 +131,7 @@ func (t *Table) oldestReply() idleSession {
 
 // dropReply forgets the oldest reply.
 func (t *Table) dropReply() {
-	e, _ := ordered.Of(t.all).Get(Session{ID: t.oldestReply().id})
+	e := t.Get(t.oldestReply().id)
 	e.Reply = nil
 	t.remember(e)
 }
@@ -153,12 +150,12 @@ func (t *Table) longestIdle() ID {
 // refuseSession returns the reason why the group cannot remember an unknown
 // session, or nothing.
 func (t *Table) refuseSession(id ID, now int64) (refusal string) {
-	full := ordered.Of(t.idle).Len() >= MaxSessions
+	full := t.Len() >= MaxSessions
 	switch {
 	case t.mark.IsValid() && id.birth <= t.mark.birth, full && id.birth <= t.longestIdle().birth:
 		return fmt.Sprintf("%s session %s was evicted: the group keeps the %d most recently used sessions; start a new session",
 			CodeExpired, id, MaxSessions)
-	case int64(id.birth) > now && ordered.Of(t.idle).Len() >= MaxSessions/2:
+	case int64(id.birth) > now && t.Len() >= MaxSessions/2:
 		// So at least half of the sessions were born by now, and the mark never
 		// gets ahead of the time. A client that sends births from the future
 		// cannot keep others out.
@@ -171,10 +168,9 @@ func (t *Table) refuseSession(id ID, now int64) (refusal string) {
 // makeRoom forgets the least recently used session if there is no room for
 // another.
 func (t *Table) makeRoom() {
-	if ordered.Of(t.idle).Len() < MaxSessions {
-		return
+	if t.Len() >= MaxSessions {
+		t.Evict(t.longestIdle())
 	}
-	t.Evict(t.longestIdle())
 }
 
 // Evict forgets a session before its time, and refuses its operations from then on.
@@ -200,11 +196,8 @@ func (t *Table) markForgotten(mark ID, closed int64) {
 
 // ExceedsShare reports whether the replies take more than their share of a memory limit; 0 means no limit.
 func (t *Table) ExceedsShare(limit int64) bool {
-	return limit != 0 && t.usage.droppable > shareOf(limit)
+	return limit != 0 && t.usage.droppable > max(limit/repliesShare, minReplies)
 }
-
-// shareOf returns the memory for replies under a memory limit.
-func shareOf(limit int64) int64 { return max(limit/repliesShare, minReplies) }
 
 // TrimReplies drops some old replies beyond their share of the memory limit, and returns their number.
 // Popped elements could otherwise fill a small group until their sessions expire.

@@ -110,7 +110,7 @@ type Table struct {
 }
 
 // NewTable returns an empty table.
-func NewTable() Table { return Table{all: newTree(), idle: newIdle()} }
+func NewTable() Table { return Table{all: newTree(), idle: ordered.New(keyspace.Degree, idleLess)} }
 
 // Len returns the number of remembered sessions.
 func (t *Table) Len() int { return ordered.Of(t.idle).Len() }
@@ -327,7 +327,7 @@ func (t *Table) Verify() error {
 		return valid
 	})
 	switch {
-	case !valid || idle != ordered.Of(t.idle).Len():
+	case !valid || idle != t.Len():
 		return errors.New("the order of eviction, the mark or a round disagrees with the sessions")
 	case bytes != t.bytes || replies != t.usage || replies.droppable > MaxReplies:
 		return fmt.Errorf("sessions have %d bytes and %+v in replies, counted as %d and %+v", bytes, replies, t.bytes, t.usage)
