@@ -53,6 +53,9 @@ func (p *Prepared) MayBeLogged() bool {
 	return rides && p.spec.Flags&command.QueryOnly == 0 && !p.readsUnnamed()
 }
 
+// MayRemoveData reports whether the command may remove or overwrite what an earlier read was to return.
+func (p *Prepared) MayRemoveData() bool { return p.hasPart((*Spec).MayRemoveData) }
+
 // readsUnnamed reports whether a read may need values that it does not name. No leader can refuse it for a lost one, which would
 // stop every member.
 func (p *Prepared) readsUnnamed() bool {

@@ -8,7 +8,7 @@
 //  2. A read is never executed after a later write may have run, and its reply counts only if no earlier request runs after it.
 //  3. A library gets no invitation to retry if a write of its pipeline may have run, and no write runs after one. Only a library that
 //     follows redirects gets one behind a write.
-//  4. After a read has failed, no later write changes its keys.
+//  4. After a read has failed, no later write removes data from its keys.
 //  5. No message follows a write with an unknown result.
 //  6. An error that Redis would not give reaches the client, or ends its connection (muted.go).
 //

@@ -35,12 +35,22 @@ type Entry struct {
 	Echo      Echo           // its own form in the feed
 	Refund    Refund         // of a pop from a list, a set or a sorted set that does not block
 	Idle      Idle           // of a write that often changes nothing
+	Keeps     Keeps          // of a write that removes nothing
 
 	// ShapeOf takes the place of Shape where the arguments decide.
 	ShapeOf func(args [][]byte) resp.Shape
 
 	Group, Since, Complexity, Summary string
 	Syntax, Tips                      string
+}
+
+// Keeps reports whether a write with these arguments leaves each element of its keys, and each byte of a string, for a client to read.
+// It may change scores and times to live. The earlier reads of its pipeline then need not go through the log.
+type Keeps func(args [][]byte) bool
+
+// MayRemoveData reports whether a command is a write without [Entry.Keeps] for its arguments.
+func (s *Spec) MayRemoveData(args [][]byte) bool {
+	return s.IsWrite() && (s.keeps == nil || !s.keeps(args))
 }
 
 // Keys are FirstKey, LastKey, Step and KeyUse of a [Spec].
@@ -57,7 +67,7 @@ func New(e Entry) *Spec {
 	s := &Spec{
 		Name: e.Name, Arity: e.Arity, Flags: e.Flags, Subcommands: e.Subcommands, run: e.Run,
 		FirstKey: e.Keys.First, LastKey: e.Keys.Last, Step: e.Keys.Step, KeyUse: e.Keys.Use,
-		level: e.Level, optionsLevel: e.OptionsLevel, refund: e.Refund, idle: e.Idle,
+		level: e.Level, optionsLevel: e.OptionsLevel, refund: e.Refund, idle: e.Idle, keeps: e.Keeps,
 		reply: e.Reply, shape: e.Shape, shapeOf: e.ShapeOf, layout: e.Layout, databases: e.Databases, elements: e.Elements,
 		Group: e.Group, Since: e.Since, Complexity: e.Complexity, Summary: e.Summary, Syntax: e.Syntax, Tips: e.Tips,
 	}
@@ -82,7 +92,7 @@ func Group(name string, entries []Entry) []*Spec {
 // it outside the log. Its reply must show that case, by a null, a zero or no elements: see package idlewrite.
 type Idle func(args [][]byte) bool
 
-// InAnyForm is the [Idle] of a write whose options do not matter.
+// InAnyForm is the [Idle] or the [Keeps] of a write whose options do not matter.
 func InAnyForm([][]byte) bool { return true }
 
 // maxIdleArgs bounds the arguments of an idle write, because nobody pays for the look at its keys.

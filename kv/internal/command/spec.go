@@ -51,6 +51,7 @@ type Spec struct {
 	elements     keyspace.Type // of the keys that the command feeds or waits for
 	refund       Refund
 	idle         Idle
+	keeps        Keeps
 
 	databases OtherDatabases
 

@@ -79,3 +79,14 @@ func keyTime(unit int64, relative bool) func(*command.Call) {
 		c.Out = resp.AppendInt(c.Out, n)
 	}
 }
+
+// keepingSeconds is the time to live that leaves a client enough time to repeat a failed read. A shorter one may be meant as a deletion.
+const keepingSeconds = 60
+
+// livesAtLeast returns the [command.Keeps] of EXPIRE or PEXPIRE, for a time in the unit of that command.
+func livesAtLeast(least int64) command.Keeps {
+	return func(args [][]byte) bool {
+		ttl, ok := resp.ParseInt(args[2])
+		return ok && ttl >= least
+	}
+}

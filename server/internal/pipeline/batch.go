@@ -324,7 +324,7 @@ func (b *batch) reset() {
 	b.pops = false
 	b.messages = 0
 	b.refused = 0
-	b.riderKeys.keys = b.riderKeys.keys[:0]
+	b.riderKeys.reset()
 	b.window.requests = 0
 	b.starvedAt = 0
 	b.allow.Room = nil

@@ -14,7 +14,7 @@ import (
 // rider, directly before the next write. The client's goroutine publishes the messages when the writes before them have their outcome.
 //
 // Invariants:
-//  1. No write of its batch may change a key of a rider. Such a read goes through the log instead (exposed_reads.go).
+//  1. No write of its batch may remove data from a key of a rider. Such a read goes through the log instead (exposed_reads.go).
 //  2. Reads behind the last write are no riders. They are the next part of the batch, and run as queries.
 //  3. The store counts all writes behind the first read or message. So it can send them back behind a logged read.
 //  4. A rider with a view never waits for its client. So no shortage of views ends a connection with the replies of writes.

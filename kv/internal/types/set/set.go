@@ -12,7 +12,7 @@ import (
 )
 
 var setCommands = command.Group("set", []command.Entry{
-	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"), Run: sadd, Idle: command.InAnyForm,
+	{Name: "sadd", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"), Run: sadd, Idle: command.InAnyForm, Keeps: command.InAnyForm,
 		Syntax: "@key member...", Since: "1.0.0", Complexity: "O(log(N)) for each member.", Summary: "Add members, and count the new ones"},
 	{Name: "scard", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeSet),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the members"},

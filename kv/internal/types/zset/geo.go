@@ -22,7 +22,7 @@ const (
 )
 
 var geoCommands = command.Group("geo", []command.Entry{
-	{Name: "geoadd", Arity: -5, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: geoAdd,
+	{Name: "geoadd", Arity: -5, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW update"), Run: geoAdd, Keeps: command.InAnyForm,
 		Syntax: "@key [NX|XX] [CH] (%longitude %latitude member)...",
 		Since:  "3.2.0", Complexity: "O(log(N)) for each member.", Summary: "Set the positions of members"},
 	{Name: "geodist", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: geoDist,
