@@ -97,9 +97,29 @@ func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {
 				require.Regexp(t, `^\d+$`, replies[len(lines)-1], "a write to another key runs")
 				require.Equal(t, "1", c.do("EXISTS k1"))
 			}
+			require.Equal(t, keptUnread, c.pipeline("INCR n", "GET k1", "EXPIRE k1 1")[2])
+			replies := c.pipeline("INCR n", "GET k1", "EXPIRE k1 3600")
+			require.Contains(t, replies[1], "-IOERR")
+			require.Equal(t, "1", replies[2], "a session lives on")
 			require.Equal(t, "1", c.do("DEL k1"), "the next pipeline may delete it")
 		})
 	}
+}
+
+func TestSlowReadsBetweenAdditionsShareASlot(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1)
+		c := g.dial(0)
+		c.args("EVAL", "for i = 1, 30000 do redis.call('SADD', 'visitors', 'v' .. i) end", "0")
+		var lines, want []string
+		for i := range 10 {
+			lines = append(lines, fmt.Sprint("SADD visitors new", i), "SINTERCARD 2 visitors visitors")
+			want = append(want, "1", fmt.Sprint(30001+i))
+		}
+		slots := g.slotsOf(0, func() { require.Equal(t, want, c.pipeline(lines...)) })
+		require.LessOrEqual(t, slots, int64(2))
+	})
 }
 
 func TestAFailedReadStopsNoOtherCallOfAGoClient(t *testing.T) {
