@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/verdict"
 )
 
@@ -96,6 +97,44 @@ func TestAReadThatAFailoverHasLostStopsTheWritesThatRunAgain(t *testing.T) {
 	c.answer("(DISKV.OP ~1~1 "+first+". DISKV.REVOKE;? ?){3}", ":0", "$4\r\n:1\r\n\r\n", "-REPLYNOTKEPT gone")
 	c.answer("")
 	c.hears(":1 -REPLYNOTKEPT .* :1 " + unread)
+}
+
+func TestTheRepetitionOfARevokedReadDecidesAboutTheLaterWrites(t *testing.T) {
+	// repeating returns a connection whose member has refused the GET, run the next write, and failed.
+	repeating := func(t *testing.T) talk {
+		t.Helper()
+		c := seeded(t, "INCR a, GET k, INCR b, INCR k, EVAL s 0")
+		c.answer(".*EVAL s 0", ":1")
+		c.cut()
+		c.greet()
+		c.answer("(DISKV.OP ~1~1 "+first+". DISKV.REVOKE;? ?){4}", ":0", ":0", "$4\r\n:2\r\n\r\n", ":0")
+		return c
+	}
+	const read = "DISKV.OP ~1~1 " + first + "1 GET k"
+
+	t.Run("an error of Redis", func(t *testing.T) {
+		c := repeating(t)
+		c.answer(read, "-NOPERM denied")
+		c.answer(`DISKV.OP ~1~. \d+ INCR k; DISKV.OP.FRESH ~1~. \d+ EVAL s 0`, ":3", ":4")
+		c.hears(":1 -NOPERM denied :2 :3 :4")
+	})
+	for name, reply := range map[string]string{"no refusal": relay.Revoked, "a refusal that loses it": "-IOERR damaged"} {
+		t.Run(name, func(t *testing.T) {
+			c := repeating(t)
+			c.answer(read, reply)
+			c.answer("")
+			c.hears(":1 -(" + verdict.Overtaken + "|IOERR damaged) :2 " + unread + " " + unread)
+		})
+	}
+	t.Run("a second failure", func(t *testing.T) {
+		c := repeating(t)
+		c.answer(read)
+		c.cut()
+		c.greet()
+		c.answer(read, relay.Revoked)
+		c.answer("")
+		c.hears(":1 -" + verdict.Overtaken + " :2 " + unread + " " + unread)
+	})
 }
 
 func TestTheHeldReplyOfAReadIsAcknowledged(t *testing.T) {

@@ -73,7 +73,8 @@ func (c *Conn) takeRevocation(reply []byte) {
 // settle decides about each operation when all have their outcome.
 //
 // Those behind the last executed write run again, under new numbers. An earlier one keeps its outcome. If it has been revoked, the member had
-// refused it: it is sent under its old number, and so gets the same refusal or the error of a revoked operation.
+// refused it: it is sent under its old number, and so gets the same refusal or the error of a revoked operation. Only that reply tells
+// whether a read is lost, so the new writes wait for it ([Conn.roleOf]).
 func (c *Conn) settle() {
 	overtaken := false
 	for i, cmd := range slices.Backward(c.queue) {
@@ -85,8 +86,6 @@ func (c *Conn) settle() {
 		case cmd.outcome == executed && cmd.answer == nil:
 			c.noteRead(cmd, cmd.kept)
 			c.fetch(i)
-		case cmd.outcome == revoked:
-			c.noteRead(cmd, errOvertaken)
 		}
 	}
 	if c.trouble.lacksSpace { // a shared session gets its receipt only now
