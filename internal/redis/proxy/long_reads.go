@@ -9,9 +9,14 @@ import (
 
 // A read between two writes has a number, and so runs in the log. If it takes long there, the store sends it back with
 // [verdict.LongRead], and the member refuses the rest of the round. The read then begins the next round, where it is a query,
-// and the later writes wait for its reply.
+// and the later writes wait for its reply. In full memory the member sends a write back in the same way, if it has refused an earlier one
+// outside the log.
 //
 // The link stays, unless the rest of the round may have changed the state of the connection. A new link settles that case like a failure.
+//
+// A watch survives neither a new link, after which its EXEC aborts, nor an EXEC that is sent back, whose repetition would watch nothing.
+// Only the commands behind the first write of a round can be sent back. So while keys are watched, these must leave no state,
+// and a transaction begins the next round.
 
 // resumption is the state of a link after a long read.
 type resumption struct {
@@ -59,11 +64,16 @@ func (c *Conn) mayResume() bool {
 			inTransaction = true
 		case cmd.verb == exec:
 			inTransaction = false
-		case cmd.verb != ofStore && cmd.verb != publish && cmd.verb != harmless:
+		case !cmd.leavesNoState():
 			return false
 		}
 	}
 	return !inTransaction
+}
+
+// leavesNoState reports whether the connection is the same after the command, so that it can be sent again on the same link.
+func (c *command) leavesNoState() bool {
+	return c.verb == ofStore || c.verb == publish || c.verb == harmless
 }
 
 // skip takes the reply to a long read, or to a later command of its round. The last one lets the next round begin.

@@ -50,6 +50,46 @@ func TestALongReadBeforeASettingNeedsANewLink(t *testing.T) {
 	c.hears(`:1 \$1 v :2 :5 \+OK`)
 }
 
+// watching returns a connection that watches a key, and has then sent a pipeline with a write at its head.
+func watching(t *testing.T, pipeline string) talk {
+	t.Helper()
+	s := newScript(t)
+	c := talk{s.Open(), s}
+	c.say(strings.Split("WATCH w, "+pipeline, ", ")...)
+	c.greet()
+	c.answer("WATCH w", "+OK")
+	c.seed("1")
+	return c
+}
+
+func TestAWatchedTransactionIsNeverSentBack(t *testing.T) {
+	c := watching(t, "INCR a, MULTI, GET k, LPOP l, EXEC")
+	c.answer("DISKV.OP.FRESH ~1~1 1 INCR a", "-"+verdict.OutOfMemory)
+	c.answer("MULTI; GET k; LPOP l; DISKV.OP.FRESH ~1~1 2 EXEC", "+OK", "+QUEUED", "+QUEUED", "*2\r\n:1\r\n:2")
+	c.hears(`\+OK -OOM .* \+OK \+QUEUED \+QUEUED \*2 :1 :2`)
+}
+
+func TestAWatchOutlastsACommandThatIsSentBack(t *testing.T) {
+	for _, rest := range []string{"MULTI, EXEC", "MULTI, DISCARD", "UNWATCH", "WATCH v", "SELECT 1", "INFO"} {
+		t.Run(rest, func(t *testing.T) {
+			c := watching(t, "INCR a, PING, INCR b, "+rest)
+			link, _ := c.Link()
+			c.answer("DISKV.OP ~1~1 "+first+"0 INCR a; PING; DISKV.OP.FRESH ~1~1 "+first+"1 INCR b", "-"+verdict.OutOfMemory, "+PONG", longRead)
+			c.answer("DISKV.RESUME DISKV.OP.FRESH ~1~2 1 INCR b", ":1")
+			c.answer(strings.ReplaceAll(rest, ",", ";"))
+			if now, _ := c.Link(); now != link {
+				t.Fatal("the watch has ended with its link")
+			}
+		})
+	}
+}
+
+func TestOnlyAWatchedTransactionBeginsARound(t *testing.T) {
+	c := watching(t, "INCR a, GET k, INCR b, MULTI, INCR c, EXEC, MULTI, INCR d, EXEC")
+	c.answer("DISKV.OP [^;]* INCR a; DISKV.OP [^;]* GET k; DISKV.OP.FRESH [^;]* INCR b", ":1", ":2", ":3")
+	c.answer("MULTI; INCR c; DISKV.OP [^;]* EXEC; MULTI; INCR d; DISKV.OP.FRESH [^;]* EXEC")
+}
+
 func TestAWriteThatRunsBehindALongReadIsSettled(t *testing.T) {
 	c := seeded(t, "INCR a, GET k, INCR b")
 	c.answer(".*INCR b", ":1", longRead, "-UNKNOWNRESULT open")

@@ -35,6 +35,19 @@ func TestAWatchOutlastsALongRead(t *testing.T) {
 	})
 }
 
+func TestAWatchOutlastsARefusalForMemory(t *testing.T) {
+	scenario(t, 1, func(r *rig, admin *app) {
+		admin.check("RPUSH l a b; SET w 1; SETRANGE fill 3000000 x; CONFIG SET maxmemory 2mb", ":2 +OK :3000001 +OK")
+		const full = "-" + verdict.OutOfMemory
+		a := r.connect()
+		a.check("WATCH w; SET other 1; MULTI; GET x; LPOP l; EXEC", "+OK "+full+" +OK +QUEUED +QUEUED *2 $-1 $1 a")
+
+		a.check("WATCH w", "+OK")
+		admin.check("DEL w", ":1")
+		a.check("SET other 1; CLIENT GETNAME; DEL x; MULTI; LPOP l; EXEC", full+" $-1 :0 +OK +QUEUED *-1")
+	})
+}
+
 func TestAFailoverLosesNoListThatIsDeletedNext(t *testing.T) {
 	scenario(t, 1, func(r *rig, admin *app) {
 		a := r.connect()
