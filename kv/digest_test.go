@@ -23,7 +23,7 @@ func counting(format string, first, last int) string {
 // effectsAfter returns the digest of the last command at level 0.2.
 func effectsAfter(t *testing.T, lines ...string) uint64 {
 	t.Helper()
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.mustDo(lines...)
 	return m.store.Effects()
 }
@@ -52,7 +52,7 @@ func TestDigestCoversTheValuesOfScripts(t *testing.T) {
 func TestDigestFindsAnOldDifference(t *testing.T) {
 	const n = 100
 	for _, index := range []int{0, 41, n - 2} {
-		a, b := newMachine(t).raised(), newMachine(t).raised()
+		a, b := newMachine(t).atSecondLevel(), newMachine(t).atSecondLevel()
 		a.mustDo("RPUSH k"+counting("%d", 1, n), fmt.Sprint("LSET k ", index, " a"))
 		b.mustDo("RPUSH k"+counting("%d", 1, n), fmt.Sprint("LSET k ", index, " b"))
 		differences := 0

@@ -126,7 +126,7 @@ func TestEvictionCountsTheSearchForRareVictims(t *testing.T) {
 
 func TestEvictionOfAHashTakesItsDatedFields(t *testing.T) {
 	afterEviction := func(write string) *machine {
-		m := newMachine(t).raised()
+		m := newMachine(t).atSecondLevel()
 		m.expect("DISKV.SETTINGS maxmemory-policy volatile-lru", "+OK", write, ":1", "HSET h c 3", ":1")
 		m.store.LimitMemory(1)
 		require.Nil(t, m.store.Eviction(1, m.now), "only the expiry of the key makes it volatile")

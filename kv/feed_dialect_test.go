@@ -15,7 +15,7 @@ import (
 
 func dialectMachine(t *testing.T, d rdb.Dialect) *machine {
 	t.Helper()
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.store.RaiseLevel(release.ReplicaDialects)
 	require.Equal(t, "+OK\r\n", m.do("DISKV.SETTINGS rdb-dialect "+d.String()))
 	return m

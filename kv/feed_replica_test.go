@@ -84,7 +84,7 @@ type feedReplica struct {
 
 func newFeedReplica(t *testing.T) *feedReplica {
 	t.Helper()
-	return &feedReplica{t: t, store: newMachine(t).raised().store}
+	return &feedReplica{t: t, store: newMachine(t).atSecondLevel().store}
 }
 
 // commonCommands are the commands of the feed. Redis 7.0 has all but the last two.

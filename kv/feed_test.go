@@ -38,7 +38,7 @@ const trialOffset = int64(7 * time.Second)
 
 func newFeedTrial(t *testing.T, seed int) *feedTrial {
 	t.Helper()
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	f := &feedTrial{t: t, random: rand.New(rand.NewPCG(uint64(seed), 24)), live: m.startFeed(), replica: newFeedReplica(t), now: m.now, fed: map[*kv.Spec]bool{}}
 	f.twin = readFeed(t, copyOf(t, m.store))
 	f.begin(0)
@@ -211,7 +211,7 @@ func TestAReplicaOfTheFeedHasTheSameData(t *testing.T) {
 }
 
 func TestFormsInTheFeed(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	feed := m.startFeed()
 	const soon = "1700000009000"
 	for _, step := range [][2]string{
@@ -252,7 +252,7 @@ func TestFormsInTheFeed(t *testing.T) {
 }
 
 func TestExpiryAndEvictionAreDeletionsInTheFeed(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.do("SET k v PX 5")
 	m.do("HSET h a 1 b 2")
 	m.do("HPEXPIRE h 6 FIELDS 1 a")
@@ -268,7 +268,7 @@ func TestExpiryAndEvictionAreDeletionsInTheFeed(t *testing.T) {
 }
 
 func TestASmallChangeOfALargeValueIsSmallInTheFeed(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.doArgs(append(args(t, "EVAL"), []byte(mix.Grow), []byte("0"), []byte("3000")))
 	feed := m.startFeed()
 	for _, line := range []string{
@@ -310,7 +310,7 @@ func TestTheFeedEnds(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMachine(t).raised()
+			m := newMachine(t).atSecondLevel()
 			m.startFeed()
 			first := m.store.Feed().End()
 			end(m)
@@ -329,7 +329,7 @@ func TestTheFeedNeedsTheSecondLevel(t *testing.T) {
 }
 
 func TestTheRecordOfTheFeed(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.startFeed()
 	end := m.store.Feed().End()
 	all := records(t, m.store.Image())
@@ -342,7 +342,7 @@ func TestTheRecordOfTheFeed(t *testing.T) {
 
 func TestTheFeedOfAGroupEndsWhenShardsMove(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 8000, 12500))
-	a, b := newGroup(t, 1).raised(), newGroup(t, 2).raised()
+	a, b := newGroup(t, 1).atSecondLevel(), newGroup(t, 2).atSecondLevel()
 	a.take(c[1], c[0])
 	feed := a.startFeed()
 	a.take(c[2], nil)

@@ -254,7 +254,7 @@ func (m *machine) clog(fields int) {
 
 func TestFieldsWithDatesFollowTheModel(t *testing.T) {
 	for seed, names := range []int{3, 12, 60, 400} {
-		m := &fieldModel{machine: newMachine(t).raised(), random: rand.New(rand.NewPCG(uint64(seed), 24)), hashes: map[string]map[string]modelField{}}
+		m := &fieldModel{machine: newMachine(t).atSecondLevel(), random: rand.New(rand.NewPCG(uint64(seed), 24)), hashes: map[string]map[string]modelField{}}
 		m.names = []string{"", withLastHash("\x01"), withLastHash("\x00a")}
 		for i := len(m.names); i < names; i++ {
 			m.names = append(m.names, "field"+strconv.Itoa(i))
@@ -284,7 +284,7 @@ func TestFieldsWithDatesFollowTheModel(t *testing.T) {
 }
 
 func TestDatesOfFieldsAreUndone(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	for i := range 300 {
 		m.do(fmt.Sprintf("HSETEX h EX %d FIELDS 1 f%d v", 100+i, i))
 	}
@@ -300,7 +300,7 @@ func TestDatesOfFieldsAreUndone(t *testing.T) {
 }
 
 func TestDatesOfFieldsFollowTheirDatabase(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.do("HSETEX moved PX 10 FIELDS 1 a 1")
 	m.do("MOVE moved 1")
 	m.do("HSETEX swapped PX 20 FIELDS 1 a 1")
@@ -317,7 +317,7 @@ func TestDatesOfFieldsFollowTheirDatabase(t *testing.T) {
 // A field keeps its time to live, although the groups have different log times and the hash takes many chunks.
 func TestDatesOfFieldsMigrate(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
-	a, b := newGroup(t, 1).raised(), newGroup(t, 2)
+	a, b := newGroup(t, 1).atSecondLevel(), newGroup(t, 2)
 	a.take(c[1], c[0])
 	a.do("HSETEX small EX 7 FIELDS 1 a 1")
 	for i := range 500 {
@@ -326,7 +326,7 @@ func TestDatesOfFieldsMigrate(t *testing.T) {
 	a.do("EXPIRE large 1000")
 	a.take(c[2], nil)
 	b.sleep(-time.Hour / 2)
-	b.raised().take(c[2], c[1])
+	b.atSecondLevel().take(c[2], c[1])
 	b.pull(a, 2000)
 	kv.RequireInvariants(t, a.store)
 	kv.RequireInvariants(t, b.store)

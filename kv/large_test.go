@@ -38,7 +38,7 @@ func TestImagesSplitLongStringsFromTheSecondLevelOn(t *testing.T) {
 	m := newMachine(t)
 	m.setLong()
 	require.Greater(t, longest(m.store), len(longString), "release 0.1 must read it")
-	require.Less(t, longest(m.raised().store), len(longString)/2)
+	require.Less(t, longest(m.atSecondLevel().store), len(longString)/2)
 
 	var reader kv.ImageReader
 	var items []kv.ImageItem
@@ -61,7 +61,7 @@ func TestImagesSplitLongStringsFromTheSecondLevelOn(t *testing.T) {
 
 func TestALongStringMovesInSeveralChunks(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 12182, 12182))
-	a, b := newGroup(t, 1).raised(), newGroup(t, 2).raised()
+	a, b := newGroup(t, 1).atSecondLevel(), newGroup(t, 2).atSecondLevel()
 	a.take(c[1], c[0])
 	a.setLong()
 	a.take(c[2], nil)
@@ -79,7 +79,7 @@ func TestALongStringMovesInSeveralChunks(t *testing.T) {
 }
 
 func TestUnfinishedPiecesAreState(t *testing.T) {
-	m, set := newMachine(t).raised(), (&kv.Command{Args: args(t, "SET k value")}).Append(nil)
+	m, set := newMachine(t).atSecondLevel(), (&kv.Command{Args: args(t, "SET k value")}).Append(nil)
 	step := func(kind origin.Kind, number uint64, seen int, body []byte) string {
 		m.begin()
 		return string(m.store.Apply(nil, origin.Head{Kind: kind, Origin: 7, Number: number, Seen: uint64(seen)}.Append(nil, body)))

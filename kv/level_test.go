@@ -14,7 +14,7 @@ func TestSettingsNeedTheirLevel(t *testing.T) {
 	for _, line := range []string{"DISKV.SETTINGS maxmemory 1mb", "DISKV.SETTINGS standalone-replies yes"} {
 		require.Equal(t, "-ERR unknown setting of a group\r\n", m.do(line))
 	}
-	m.raised()
+	m.atSecondLevel()
 	require.Zero(t, m.store.Settings().StandaloneReplies, "the group has had commands")
 	require.Equal(t, "+OK\r\n", m.do("DISKV.SETTINGS maxmemory 1mb standalone-replies yes"))
 	s := copyOf(t, m.store)
@@ -24,7 +24,7 @@ func TestSettingsNeedTheirLevel(t *testing.T) {
 }
 
 func TestImageOfLevelTwoHasGoldenBytes(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.do(once(kv.NewSessionID(epoch, 1), 2, "k", "DEL k"))
 	requireRecords(t, records(t, m.store.Image()), []string{
 		"01000000 04000000 0100000000000000 00002a36fe9c9717 0000000000000000 0200",

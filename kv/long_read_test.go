@@ -284,7 +284,7 @@ func TestSomeReadsStayOnTheStore(t *testing.T) {
 }
 
 func TestLongReadWaitsForExpiredFields(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.do("HSETEX h PX 10 FIELDS 1 a 1")
 	m.do("HSETEX h PX 2000 FIELDS 1 b 2")
 	m.sleep(time.Second)

@@ -17,7 +17,7 @@ const overTime = "-ERR not executed: the command exceeds command-time-limit; spl
 // limited returns a machine at feature level 0.2 with a command-time-limit.
 func limited(t *testing.T, millis int) *machine {
 	t.Helper()
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	require.Equal(t, "+OK\r\n", m.do(fmt.Sprint("DISKV.SETTINGS command-time-limit ", millis)))
 	return m
 }

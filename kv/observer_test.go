@@ -30,7 +30,7 @@ func TestCachesLearnOfSortPatterns(t *testing.T) {
 }
 
 func TestWatchersAndCachesLearnOfExpiredFields(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.do("HSET h a 1 b 2")
 	m.do("HEXPIRE h 1 FIELDS 1 a")
 	token, changes := m.watch("h"), &seen{}

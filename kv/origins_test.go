@@ -19,7 +19,7 @@ func (m *machine) numbered(number uint64) string {
 func TestOriginsSurviveAnImageButNoNewGroup(t *testing.T) {
 	m := newMachine(t)
 	require.Contains(t, m.numbered(1), "unknown version", "as in release 0.1")
-	m.raised().apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
+	m.atSecondLevel().apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
 	require.Equal(t, ":1\r\n", m.numbered(1))
 	m.store = copyOf(t, m.store)
 	require.Empty(t, m.numbered(1))
@@ -29,7 +29,7 @@ func TestOriginsSurviveAnImageButNoNewGroup(t *testing.T) {
 }
 
 func TestLaterRepliesLeaveThoseOfAnImageIntact(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.apply(origin.Head{Kind: origin.Register, Origin: 7}.Append(nil, nil))
 	m.numbered(1)
 	image := m.store.Image()
@@ -49,7 +49,7 @@ func TestLaterRepliesLeaveThoseOfAnImageIntact(t *testing.T) {
 
 // The repetition of a refused write would run after the later writes of its pipeline.
 func TestASessionOfAMemberRemembersARefusal(t *testing.T) {
-	m, id := newMachine(t).raised(), kv.NewSessionID(epoch, 1)
+	m, id := newMachine(t).atSecondLevel(), kv.NewSessionID(epoch, 1)
 	m.owner = kv.OwnedByMembers
 	require.Equal(t, "+OK\r\n", m.do("SET k old"))
 	m.store.LimitMemory(1)

@@ -63,7 +63,7 @@ func TestSlowPatternOfAUserEndsWithTheBudget(t *testing.T) {
 }
 
 func TestNewUserPassesNoRightsToADeletedOneOfItsName(t *testing.T) {
-	m := newMachine(t).raised().as("+@all ~*")
+	m := newMachine(t).atSecondLevel().as("+@all ~*")
 	set := kv.Command{User: "u", UserBorn: kv.BirthOf(m.store.Users().Get("u")), Args: args(t, "SET k v")}
 	require.Equal(t, "+OK\r\n", m.apply(set.Append(nil)))
 	m.do("DISKV.ACL DELUSER u")
@@ -74,7 +74,7 @@ func TestStoreChecksTheDatabasesOfAUser(t *testing.T) {
 	m := newMachine(t)
 	require.Contains(t, m.do("DISKV.ACL SETUSER u db=1"), "Syntax error")
 	require.Equal(t, "-ERR syntax error\r\n", m.do("DISKV.ACL LOAD u"))
-	m.raised()
+	m.atSecondLevel()
 	require.Contains(t, m.do(`DISKV.ACL LOAD "u +@all ~* db=1 (db=2 +get ~*)" "v on"`), "*2\r\n")
 	require.Contains(t, m.do(`DISKV.ACL LOAD "v on" "w wrong"`), "Syntax error")
 	m.user, m.store = "u", copyOf(t, m.store)
@@ -94,7 +94,7 @@ func TestStoreChecksTheDatabasesOfAUser(t *testing.T) {
 
 func TestStepOfMigrateNeedsItsDatabase(t *testing.T) {
 	m := newMachine(t)
-	m.raised()
+	m.atSecondLevel()
 	m.as("+migrate ~* db=1")
 	for db, reply := range []string{"-NOPERM No permissions to access database\r\n", ":0\r\n"} {
 		m.begin()

@@ -61,7 +61,7 @@ func TestARefusalNamesTheChannelsOfTheNextRuns(t *testing.T) {
 }
 
 func TestACommandIsUndoneForAMissingCount(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	stamp := audience.AppendCount([]byte{byte(audience.OfArguments | audience.Refusable)}, audience.TopicOf(audience.Channel, []byte("named")), 2)
 	cmd := kv.Command{
 		Session: kv.NewSessionID(epoch, 1), Seq: 1, Audience: kv.FullAudience, Counts: stamp,

@@ -17,7 +17,7 @@ import (
 
 func newRevoker(t *testing.T) (*machine, kv.SessionID) {
 	t.Helper()
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.store.RaiseLevel(release.Revocations)
 	return m, kv.NewSessionID(m.now, 7)
 }
@@ -62,7 +62,7 @@ func TestAScriptCannotPassForARevokedOperation(t *testing.T) {
 }
 
 func TestRevokeNeedsItsLevelAndItsOwner(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	id := kv.NewSessionID(m.now, 7)
 	m.store.RaiseLevel(release.Fifth)
 	m.mustDo("RPUSH q a b", once(id, 1, "q", "BLPOP q 0"))

@@ -15,8 +15,8 @@ import (
 
 const foreignSession = "-SESSIONINVALID the session belongs to another user: start a new session\r\n"
 
-// raised gives the machine level 0.2, and its sessions to their users.
-func (m *machine) raised() *machine {
+// atSecondLevel gives the machine level 0.2, and its sessions to their users.
+func (m *machine) atSecondLevel() *machine {
 	m.store.RaiseLevel(release.Second)
 	m.owner = kv.OwnedByUser
 	return m
@@ -29,7 +29,7 @@ func TestSessionRefusesOtherOwners(t *testing.T) {
 	}
 	owners := []owner{{"", kv.OwnedByUser}, {"u", kv.OwnedByUser}, {"u", kv.OwnedByMembers}}
 	for _, first := range owners {
-		m, id := newMachine(t).raised().as("+@all ~*"), kv.NewSessionID(epoch, 1)
+		m, id := newMachine(t).atSecondLevel().as("+@all ~*"), kv.NewSessionID(epoch, 1)
 		m.user, m.owner = first.user, first.kind
 		require.Equal(t, ":1\r\n", m.do(once(id, 1, "k", "INCR k")))
 		m.store = copyOf(t, m.store)
@@ -51,7 +51,7 @@ func TestSessionContinuesWhenTheLevelRises(t *testing.T) {
 	m.owner = kv.OwnedByUser
 	require.Contains(t, m.do(once(id, 2, "k", "INCR k")), "unknown version", "as in release 0.1")
 
-	m.raised()
+	m.atSecondLevel()
 	require.Equal(t, ":1\r\n", m.do(once(id, 1, "k", "INCR k")))
 	require.Equal(t, ":2\r\n", m.do(once(id, 2, "k", "INCR k")))
 	m.owner = kv.Unowned // from a leader that has not applied the level yet
@@ -62,7 +62,7 @@ func TestSessionContinuesWhenTheLevelRises(t *testing.T) {
 
 func TestOwnersMoveWithTheirShards(t *testing.T) {
 	c := configs(give(1, 0, shard.Count-1), give(2, 0, shard.Count-1))
-	a, b, id := newGroup(t, 1).raised(), newGroup(t, 2).raised().as("+@all ~*"), kv.NewSessionID(epoch, 1)
+	a, b, id := newGroup(t, 1).atSecondLevel(), newGroup(t, 2).atSecondLevel().as("+@all ~*"), kv.NewSessionID(epoch, 1)
 	a.take(c[1], c[0])
 	require.Equal(t, ":1\r\n", a.do(once(id, 1, "k", "INCR k")))
 	a.take(c[2], nil)
@@ -100,7 +100,7 @@ func TestOnlyUsersWhoCanWriteTakeMemoryForSessions(t *testing.T) {
 		{"+flushall", "FLUSHALL", true},
 		{"+eval +incr ~*", `EVAL "return redis.call('incr', 'n')" 0`, true},
 	} {
-		m := newMachine(t).raised().as(c.rules)
+		m := newMachine(t).atSecondLevel().as(c.rules)
 		m.do(c.command) // the store keeps the source of a script
 		before := m.store.Memory()
 		require.NotRegexp(t, "^-", m.do(once(kv.NewSessionID(epoch, 1), 1, "k", c.command)), c.rules)
@@ -110,7 +110,7 @@ func TestOnlyUsersWhoCanWriteTakeMemoryForSessions(t *testing.T) {
 }
 
 func TestSessionsOfMembersKeepTheRepliesOfWriters(t *testing.T) {
-	m, id := newMachine(t).raised(), kv.NewSessionID(epoch, 1)
+	m, id := newMachine(t).atSecondLevel(), kv.NewSessionID(epoch, 1)
 	large := strings.Repeat("v", 2*kv.MaxSessionReply)
 	m.owner = kv.OwnedByMembers
 	for i, line := range []string{"GETSET k new", "SET k new GET", "GETEX k EX 100"} {

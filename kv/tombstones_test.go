@@ -27,7 +27,7 @@ func (m *machine) churn(times int) {
 }
 
 func TestTombstonesCountFromTheirLevelOn(t *testing.T) {
-	m := newMachine(t).raised()
+	m := newMachine(t).atSecondLevel()
 	m.churn(1)
 	early := m.watch("k")
 	m.churn(1)
