@@ -122,7 +122,7 @@ func TestNewDialectsNeedTheirLevel(t *testing.T) {
 // The members have the same feed in each dialect, and with all details a replica has the same data.
 func TestAReplicaOfADialectHasTheSameData(t *testing.T) {
 	for _, d := range []rdb.Dialect{rdb.AnyDialect, rdb.Redis86} {
-		f := newFeedTrial(t, int(d))
+		f := newFeedTrial(t, release.Second, int(d))
 		for _, s := range []*kv.Store{f.live.store, f.twin.store, f.replica.store} {
 			s.RaiseLevel(release.ReplicaDialects)
 		}

@@ -97,7 +97,7 @@ func (r *feedReplica) execute(feed []byte) {
 	r.t.Helper()
 	for _, command := range commandsIn(r.t, feed) {
 		name := string(command[0])
-		require.Contains(r.t, commonCommands, name)
+		require.Contains(r.t, commonCommands, name, "a Redis replica may lack this command: correct the Echo that has sent it (see command.Echo)")
 		r.store.SetWallOffset(0)
 		switch name {
 		case "MULTI", "EXEC", "PING":

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/release"
 	"diskv/internal/state/upstream"
 	"diskv/kv"
 	"diskv/shard"
@@ -36,10 +37,12 @@ type feedTrial struct {
 
 const trialOffset = int64(7 * time.Second)
 
-func newFeedTrial(t *testing.T, seed int) *feedTrial {
+func newFeedTrial(t *testing.T, level release.Level, seed int) *feedTrial {
 	t.Helper()
 	m := newMachine(t).atSecondLevel()
+	m.store.RaiseLevel(level)
 	f := &feedTrial{t: t, random: rand.New(rand.NewPCG(uint64(seed), 24)), live: m.startFeed(), replica: newFeedReplica(t), now: m.now, fed: map[*kv.Spec]bool{}}
+	f.replica.store.RaiseLevel(level)
 	f.twin = readFeed(t, copyOf(t, m.store))
 	f.begin(0)
 	return f
@@ -147,15 +150,18 @@ func (f *feedTrial) rareCommands() {
 	f.run("DISKV.FEED", "seed")
 }
 
-// typesWithOwnTrials are above the level of this trial. The tests of their packages follow the feed.
+// typesWithOwnTrials have no lines in package mix. The tests of their packages follow the feed.
 var typesWithOwnTrials = []string{"json", "bf", "search"}
 
-// unfed returns the write commands that have not added to the feed yet.
+// unfed returns the write commands of the store's level that have not added to the feed yet.
 func (f *feedTrial) unfed() (names []string) {
 	// These change no key, wrap other commands, or have tests of their own.
 	silent := strings.Fields("diskv.acl diskv.db diskv.evict diskv.merge diskv.messages diskv.once diskv.revoke diskv.settings diskv.follow diskv.sourcelogin xcfgset xidmprecord diskv.switchover script")
 	for _, named := range kv.Commands().All() {
 		for _, spec := range append([]*kv.Spec{named}, named.Subcommands...) {
+			if max(named.Level(), spec.Level()) > f.live.store.Level() {
+				continue
+			}
 			if spec.IsWrite() && !f.fed[spec] && !slices.Contains(silent, named.Name) && !slices.Contains(typesWithOwnTrials, spec.Group) {
 				names = append(names, spec.Name)
 			}
@@ -190,23 +196,31 @@ func (f *feedTrial) round(n int, favoured []string) {
 	}
 }
 
+// allRounds runs random commands until each write has added to the feed.
+func (f *feedTrial) allRounds() {
+	rounds := size.Pick(80, 200)
+	for n := range rounds {
+		if n == rounds-size.Pick(19, 39) {
+			f.run("EVAL", mix.Grow, "0", "530")
+		}
+		f.round(n, nil)
+	}
+	f.begin(time.Second)
+	f.rareCommands()
+	for n := 0; n < 300 && len(f.unfed()) > 0; n++ {
+		f.round(n, f.unfed())
+	}
+	f.requireEqualData()
+	require.Empty(f.t, f.unfed(), "add lines to tests/support/mix/commands.txt in which these commands change something")
+}
+
 func TestAReplicaOfTheFeedHasTheSameData(t *testing.T) {
-	for seed := range seed.Range(t, *feedSeeds) {
-		f := newFeedTrial(t, seed)
-		rounds := size.Pick(80, 200)
-		for n := range rounds {
-			if n == rounds-size.Pick(19, 39) {
-				f.run("EVAL", mix.Grow, "0", "530")
+	for _, level := range []release.Level{release.Second, release.Current} { // the first one with a feed, and the one with all commands
+		t.Run(level.String(), func(t *testing.T) {
+			for seed := range seed.Range(t, *feedSeeds) {
+				newFeedTrial(t, level, seed).allRounds()
 			}
-			f.round(n, nil)
-		}
-		f.begin(time.Second)
-		f.rareCommands()
-		for n := 0; n < 300 && len(f.unfed()) > 0; n++ {
-			f.round(n, f.unfed())
-		}
-		f.requireEqualData()
-		require.Empty(t, f.unfed(), "add lines to tests/support/mix/commands.txt in which these commands change something")
+		})
 	}
 }
 
