@@ -252,6 +252,22 @@ func (w *dryTwins) compareExamples() {
 	w.compare([]string{"RESTORE-ASKING", "set", "0", dump, "REPLACE"})
 	head := kvtest.Read(w.plain.T, []byte(w.plain.Do("BF.SCANDUMP bloom 0"))).Elems
 	w.compare([]string{"BF.LOADCHUNK", "filter", fmt.Sprint(head[0].Int), string(head[1].Str)})
+
+	w.fill()
+	for _, line := range []string{
+		"BITFIELD bits SET u4 0 1", "BITOP NOT inverse bits", "PFDEBUG TODENSE sketch", "SMOVE set other 0",
+		"HSETEX hash FIELDS 1 f v", "HGETEX hash EX 99 FIELDS 1 f", "HPEXPIRE hash 98000 FIELDS 1 f", "HEXPIREAT hash 4000000000 FIELDS 1 f",
+		"HPEXPIREAT hash 4000000001000 FIELDS 1 f", "HGETDEL hash FIELDS 1 f",
+		"LINSERT list BEFORE 0 a", "LREM list 1 a", "SORT list ALPHA STORE sorted", "BLMOVE list sorted LEFT LEFT 1", "BLMPOP 1 1 sorted LEFT",
+		"ZUNIONSTORE union 1 zset", "ZINTERSTORE inter 1 zset", "ZDIFFSTORE diff 1 zset", "ZREMRANGEBYSCORE zset 1 1", "BZMPOP 1 1 union MIN",
+		"GEOADD places 1 1 a", "GEORADIUS places 1 1 9 km STORE near1", "GEORADIUSBYMEMBER places a 9 km STORE near2",
+		"GEOSEARCHSTORE near3 places FROMMEMBER a BYRADIUS 9 km",
+		"XADD stream 2-1 f v", "XADD stream 3-1 f v", "XADD stream 4-1 f v", "XREADGROUP GROUP 0 a STREAMS stream >", "XCLAIM stream 0 b 0 2-1",
+		"XAUTOCLAIM stream 0 c 0 0", "XNACK stream 0 FAIL IDS 1 2-1", "XACK stream 0 2-1", "XACKDEL stream 0 IDS 1 3-1", "XDELEX stream IDS 1 4-1",
+		"XTRIM stream MAXLEN 0",
+	} {
+		w.compare(strings.Fields(line))
+	}
 }
 
 func TestEachDryRunAgreesWithTheLog(t *testing.T) {
@@ -264,17 +280,18 @@ func TestEachDryRunAgreesWithTheLog(t *testing.T) {
 			w := newDryTwins(t, c.onDisk, c.policy)
 			w.compareExamples()
 			w.compareForms()
+			// Random commands do not count, because each new line of package mix changes all draws.
+			missed := slices.DeleteFunc(writesOnKeys(), func(name string) bool {
+				spec, _ := kv.Find(kvtest.Args(t, name))
+				return w.undone[spec]
+			})
+			require.Empty(t, missed, "no dry run of these writes has changed anything: add an example to compareExamples")
 			w.compareRandom()
 			require.Equal(t, w.plain.Store.Digest(), w.tried.Store.Digest())
 			require.Equal(t, w.plain.Store.Memory(), w.tried.Store.Memory())
 			require.Subset(t, w.answered, []string{"del absent", "rpop absent", "getex absent EX 9", "lmove absent list LEFT LEFT", "set string v NX PX 9", "setnx string 0",
 				"hdel absent 7", "hdel hash 7", "srem set 7", "zrem zset 7", "zremrangebyscore zset 7 8", "lrem list 7 8", "sadd set 0", "zadd zset NX 5 0", "hsetnx hash 0 -1",
 				"zadd zset GT 0 0", "pfadd sketch 0", "pfadd sketch", "setbit string 7 1", "delifeq string 7", "expire string 9 NX", "persist list"})
-			missed := slices.DeleteFunc(writesOnKeys(), func(name string) bool {
-				spec, _ := kv.Find(kvtest.Args(t, name))
-				return w.undone[spec]
-			})
-			require.Empty(t, missed, "no dry run of these writes has changed anything: add an example to compareExamples")
 		})
 	}
 }
