@@ -415,9 +415,14 @@ func eachExecuted(visit func(name string, spec *Spec)) {
 // No command, session or transaction takes much memory or time, whatever its
 // arguments. Its counted work covers its time, because turns of the replica rely on that.
 func TestEveryCommandIsBounded(t *testing.T) {
+	var missing []string
 	eachExecuted(func(name string, _ *Spec) {
-		require.NotEmpty(t, costliestOf(name), "what costs most of %s? The table costliest has to say so", name)
+		if len(costliestOf(name)) == 0 {
+			missing = append(missing, name)
+		}
 	})
+	require.Empty(t, missing, "add the costliest arguments of these commands to the table costliest in kv/TYPE_budget_test.go, "+
+		"such as kv/list_budget_test.go, or else in kv/budget_test.go")
 	const intended = 100 * time.Millisecond
 	var slowest time.Duration
 	h := &hostile{t: t, s: New(), keys: 1 << 15}
