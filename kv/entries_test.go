@@ -2,6 +2,12 @@ package kv
 
 import (
 	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -33,6 +39,50 @@ func TestEachPopStatesItsFacts(t *testing.T) {
 			require.True(t, s.HasIdleForm(), "%s pops: add Idle to its entry, so that the poll of an empty key costs no fsync", s.Name)
 		}
 	}
+}
+
+// namesEchoedAsGiven returns the names of the entries with that echo. It reads the sources, because a spec hides its echo.
+func namesEchoedAsGiven(t *testing.T) (names []string) {
+	t.Helper()
+	require.NoError(t, filepath.WalkDir(".", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		var name string // each entry begins with it
+		for node := range ast.Preorder(file) {
+			if field, ok := node.(*ast.KeyValueExpr); ok && types.ExprString(field.Key) == "Name" {
+				name = strings.Trim(types.ExprString(field.Value), `"`)
+			}
+			if use, ok := node.(*ast.SelectorExpr); ok && use.Sel.Name == "AsGiven" {
+				require.NotEmpty(t, name, "%s: use command.AsGiven only in an entry, behind its Name", path)
+				names = append(names, name)
+				name = ""
+			}
+		}
+		return nil
+	}))
+	return names
+}
+
+func TestOnlyCommandsOfRedis62AreEchoedAsGiven(t *testing.T) {
+	// Only a replica with RedisBloom can hold a filter at all, and that module has these commands.
+	exceptions := []string{"bf.add", "bf.loadchunk", "bf.madd", "bf.reserve"}
+	names := namesEchoedAsGiven(t)
+	require.Subset(t, names, exceptions)
+	lacking := slices.DeleteFunc(names, func(name string) bool {
+		s, found := Lookup([]byte(name))
+		require.True(t, found, "%s has command.AsGiven, but is no command: teach this test its full name", name)
+		since, ofRedis := release.ParseRedisVersion(s.Since) // our own commands have a version 0.x
+		// A module has its own versions, but its commands came after level 0.2.
+		inRedis62 := ofRedis && since < 0x06_03_00 && s.Level() <= release.Second
+		return inRedis62 || slices.Contains(exceptions, name)
+	})
+	require.Empty(t, lacking, "Redis 6.2 lacks these commands, so a replica would diverge: "+
+		"replace command.AsGiven with an Echo that returns a command of Redis 6.2, as asPop does for BLPOP")
 }
 
 func TestTheFormsThatAreOftenIdle(t *testing.T) {

@@ -4,11 +4,12 @@ import "strconv"
 
 // Echo gives a write command its own form in the feed. Without one, the feed
 // compares the old and the new value of each changed key, which is always right. A command needs
-// an Echo where that would send a whole value for a small change.
+// an Echo where that would send a whole value for a small change, as for each edit of a list.
 //
 // The function runs after a command that has changed something, and gets its first changed key. It
 // returns one command with the same effect in Redis 6.2 to 8 and Valkey 9. That command sees
 // no expired key among the keys of the original one. An echo that has recorded its commands itself returns nil.
+// If the data has decided the effect, the command leaves that decision in a field such as [Call.CreatedPaths].
 type Echo func(c *Call, changed []byte) [][]byte
 
 // Echoer is a watcher of the space that follows each [Echo].
@@ -46,6 +47,7 @@ func (form Echo) around(run func(*Call)) func(*Call) {
 var (
 	// AsGiven repeats a command that has the same options and the same result in all those servers.
 	// A command loses this echo when it gets an option that one of them lacks.
+	// Do not copy it to a new command: a replica that lacks the command would diverge.
 	AsGiven Echo = func(c *Call, _ []byte) [][]byte { return c.Args }
 
 	// AsExpiry serves a command that changes only the expiry of a key, or removes it.

@@ -111,6 +111,8 @@ func (s *Spec) IsOftenIdle(args [][]byte) bool {
 
 // Refund says where a pop that does not block has taken its elements. The store puts them back there if a proxy cannot
 // deliver the reply. It gets the arguments of a command that has succeeded.
+// It sees no data, so a pop whose end depends on the data cannot name that end. Such a pop must name a fixed end, so that
+// no element is lost, and docs/dev/proxy.md must list it as an exception to the order of returned jobs.
 //
 // A blocking pop has none, because it states the same in its [Demand].
 type Refund func(args [][]byte) Source
