@@ -77,6 +77,13 @@ type row struct {
 	columns Column
 }
 
+// Has the command run? A row with refused, again or elsewhere says that this copy has not, and unknown that it may have.
+// Any other row is [Decided]: the error is the final answer to this copy, whether it has run or not.
+// That includes the refusals of the store, such as [OutOfMemory], [NoReplicas] and [ValueTooLarge]. The refused command changes
+// nothing, but may take a slot of the log. If it is part of a script or a transaction, the other writes of that may stay.
+//
+// precedesLog marks the Decided refusals that a leader may also give before the log, without a look at the command's session.
+// Such a refusal does not prove that an earlier copy of the command has not run.
 var table = []row{
 	{named(OutOfMemory), noMemory | AtMaxmemory | QuotesMaxmemory},
 	{named(NoWorkingMemory), noMemory | exceeded},

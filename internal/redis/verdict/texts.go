@@ -2,6 +2,7 @@ package verdict
 
 // The texts of refusals. Each has a row in the table, which says what follows from it. A name that ends with Format
 // is for [fmt.Sprintf]. The store's replies belong to the log format: to change one takes a feature level.
+// Where other code supplies a part of the sentence, the comment quotes an example, so that a search finds it.
 
 // Discarded precedes the reason for which EXEC is refused. A reason loses the code ERR.
 const Discarded = "EXECABORT Transaction discarded because of: "
@@ -31,7 +32,8 @@ const (
 const (
 	// LowDisk is the store's refusal of a write that needs more space.
 	LowDisk = "MISCONF a disk of the group has less than --min-free-bytes free: writes that need more are refused until space is free; diskvctl status names the member"
-	// LowDiskOfMemberFormat is the same from the client's member, before the log.
+	// LowDiskOfMemberFormat is the same from the client's member, before the log. Its parentheses hold
+	// "--min-free-bytes" or "--min-free-bytes, and space for cleaning value files".
 	LowDiskOfMemberFormat = "MISCONF the disk of %s has less than %d bytes free (%s): writes that need more are refused until space is free"
 	// DiskNearlyFull refuses a write that would take the space which a disk keeps for deletions.
 	DiskNearlyFull = "MISCONF a disk of the group is nearly full: only DEL or UNLINK of existing keys, FLUSHDB and FLUSHALL may write until space is free; " +
@@ -62,12 +64,15 @@ const (
 	TooLargeToHold = "ERR the command was not executed, because its reply exceeds the 32 MiB that the group can keep for diskvd proxy, " +
 		"and a failover would lose it: take fewer elements at a time, or send this command directly to a member"
 
+	// ScriptAbortedFormat takes an error of the Lua engine, such as "internal error of the Lua evaluator". Early feature levels
+	// also have "script exceeded its budget" and "the reply of the script has 9000 bytes, more than max-value-bytes".
 	ScriptAbortedFormat = "ERR not executed: %v; nothing has changed"
 	ClosesWayBackFormat = "ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first"
 	UploadIncomplete    = "ERR not executed: the group has dropped the pieces of this large command; send it again"
 	UploadGivenUp       = "ERR not executed: its member has given up this large command"
 	Uncountable         = "ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
 		"to count them all: pass the channel as an argument"
+	// ValueLostFormat takes a DamageError of package cold: `the value of key "k" is damaged at offset 0 of value file ...`.
 	ValueLostFormat = "IOERR not executed: %v: SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup"
 )
 
@@ -96,6 +101,7 @@ const (
 const (
 	ReplyDropped = "ERR the command was executed, but the replies of its pipeline take too much memory: " +
 		"send fewer such commands at once, or raise --max-memory"
+	// ReplyNotPassedOnFormat takes an address and a [resp.LimitError], such as "reply of 9000 bytes exceeds the limit of 8192 bytes".
 	ReplyNotPassedOnFormat = "ERR the reply of %s cannot be passed on: %v"
 	ReadBrokeOffFormat     = "ERR the read was forwarded, but its reply broke off; try again: %v"
 )
@@ -118,12 +124,15 @@ const (
 	TooManyClients      = "ERR max number of clients reached"
 	UnauthenticatedBulk = "ERR Protocol error: unauthenticated bulk length"
 	HalfACommandFormat  = "ERR Protocol error: half a command and then nothing for %v"
-	ShardmasterFormat   = "ERR this is a shardmaster, which holds no keys: %s"
+	// ShardmasterFormat ends with "CLUSTER SLOTS says where the groups are", "no group has joined yet; ..." or "shard 7 is with group 1 at ...".
+	ShardmasterFormat = "ERR this is a shardmaster, which holds no keys: %s"
 )
 
 // A command exceeds a limit.
 const (
 	// CommandTooLargeFormat and TooManyArgumentsFormat refuse a command that the member's reader has skipped.
+	// The first takes a [resp.LimitError]: "ERR argument of 9000 bytes exceeds the limit of 8192 bytes (--max-value-bytes)",
+	// or "ERR command of 90000 bytes exceeds the limit of ...".
 	CommandTooLargeFormat  = "ERR %v (--max-value-bytes)"
 	TooManyArgumentsFormat = "ERR command of %d arguments exceeds the limit of %d (--max-memory)"
 
