@@ -21,8 +21,8 @@ import (
 // calls Follow, gives each token with a method Finish its reply, and calls Step.
 type Dispatcher struct {
 	// The rules of the leader for the commands of other members.
-	FewReplicas bool   // see [kv.Command]
-	NoRoom      string // the error for growing writes; empty: none
+	FewReplicas  bool   // see [kv.Command]
+	LowDiskError string // the error for growing writes; empty: none
 
 	// HandOver means that this leader's disk is low, but that it refuses nothing, because another member will soon lead.
 	// Requests wait for that member if the disk has no space for them.
@@ -54,7 +54,7 @@ func (d *Dispatcher) Follow(r *replica.Replica, store *kv.Store) {
 	_, _, leading := r.Leader()
 	d.replica = r
 	d.store = store
-	if d.NoRoom == "" {
+	if d.LowDiskError == "" {
 		store.EndLowDisk()
 	}
 	d.space.applied = store.LoggedBytes()
@@ -96,7 +96,7 @@ func (d *Dispatcher) Waiting() (some, due bool) { return d.Waiters.Waiting() }
 
 // Screen implements [replica.Dispatcher].
 func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
-	if !d.FewReplicas && d.NoRoom == "" {
+	if !d.FewReplicas && d.LowDiskError == "" {
 		return nil, nil
 	}
 	p, ok := kv.PrepareEncoded(command)
@@ -107,7 +107,7 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
-	p.Command.LowDisk = p.Command.LowDisk || d.NoRoom != "" && p.TakesLowDiskStamp()
+	p.Command.LowDisk = p.Command.LowDisk || d.LowDiskError != "" && p.TakesLowDiskStamp()
 	p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
 	if text := d.refuseForDisk(&p); text != "" {
 		return nil, resp.AppendError(nil, text)
@@ -129,10 +129,10 @@ func isLoggedRead(p *kv.Prepared) bool {
 // refuseForDisk returns the error for a write that must stay out of the log, or "".
 func (d *Dispatcher) refuseForDisk(p *kv.Prepared) string {
 	switch {
-	case d.NoRoom == "":
+	case d.LowDiskError == "":
 		return ""
 	case p.Grows && !p.TakesLowDiskStamp():
-		return d.NoRoom
+		return d.LowDiskError
 	case !d.hasStore():
 		return ""
 	}
@@ -171,8 +171,8 @@ func (d *Dispatcher) hasStore() bool {
 // ScreenUpload implements [replica.UploadScreen]. It takes every large command for a growing write.
 func (d *Dispatcher) ScreenUpload() (refusal []byte) {
 	switch {
-	case d.NoRoom != "":
-		return resp.AppendError(nil, d.NoRoom)
+	case d.LowDiskError != "":
+		return resp.AppendError(nil, d.LowDiskError)
 	case !d.space.takesUploads():
 		return []byte(errUploadTooLarge)
 	case d.FewReplicas:
@@ -199,8 +199,8 @@ func (d *Dispatcher) Enter(at *replica.Waiter) {
 	switch {
 	case !ok || !p.Blocks() || !p.Write:
 		w.Answer(resp.AppendError(nil, "ERR the leader cannot wait for this command: run the same release on every member"))
-	case p.Grows && d.NoRoom != "" && at.Ticket == 0 && !p.OnlyMoves():
-		w.Answer(resp.AppendError(nil, d.NoRoom))
+	case p.Grows && d.LowDiskError != "" && at.Ticket == 0 && !p.OnlyMoves():
+		w.Answer(resp.AppendError(nil, d.LowDiskError))
 	default:
 		p.Command.FewReplicas = p.Command.FewReplicas || d.FewReplicas
 		w.Waiter = kv.Waiter{Prepared: p, Wait: p.Wait(), Client: w, Ticket: at.Ticket}

@@ -17,7 +17,7 @@ func encoded(line string) []byte {
 func TestLeaderWithoutRoomRefusesOnlyGrowingWrites(t *testing.T) {
 	d := New(1 << 20)
 	require.Nil(t, d.ScreenUpload())
-	d.NoRoom = "OOM the disk is low"
+	d.LowDiskError = "OOM the disk is low"
 	_, refusal := d.Screen(encoded("SET k v"))
 	require.Equal(t, "-OOM the disk is low\r\n", string(refusal))
 	require.Equal(t, refusal, d.ScreenUpload())
@@ -57,7 +57,7 @@ func TestDeletionsLeaveTheSpaceForAFlush(t *testing.T) {
 func TestLeaderLeavesALoggedReadAsItIs(t *testing.T) {
 	d := New(1 << 20)
 	d.FewReplicas = true
-	d.NoRoom = "OOM the disk is low"
+	d.LowDiskError = "OOM the disk is low"
 	replacement, refusal := d.Screen(encoded("GET k"))
 	require.Nil(t, replacement)
 	require.Nil(t, refusal)
@@ -66,7 +66,7 @@ func TestLeaderLeavesALoggedReadAsItIs(t *testing.T) {
 func TestLeaderLeavesTheCountedReadOfAProxyAsItIs(t *testing.T) {
 	d := New(1 << 20)
 	d.FewReplicas = true
-	d.NoRoom = "OOM the disk is low"
+	d.LowDiskError = "OOM the disk is low"
 	read, _ := kv.Prepare(bytes.Fields([]byte("GET k")))
 	cmd := &read.Command
 	cmd.Session, cmd.Seq = kv.NewSessionID(1, 1), 1

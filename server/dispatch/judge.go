@@ -43,5 +43,5 @@ func (d *Dispatcher) Judge(w diskspace.Write) (_ diskspace.Verdict, refusal stri
 
 // examinesIdle reports whether the rules for writes that change nothing apply to one. A nearly full disk has stricter rules.
 func (d *Dispatcher) examinesIdle(command []byte) bool {
-	return d.NoRoom != "" && d.hasStore() && int64(len(command)) <= d.space.left().ForWrites
+	return d.LowDiskError != "" && d.hasStore() && int64(len(command)) <= d.space.left().ForWrites
 }

@@ -91,7 +91,7 @@ func (d *Dispatcher) freeForRewrites(free int64) int64 {
 // Paces reports whether the write of a client should wait for the next measurement of a low disk, and otherwise counts it.
 // runsScript means that it may also change keys which it does not declare.
 func (d *Dispatcher) Paces(command []byte, runsScript bool) (waits bool) {
-	if d.NoRoom == "" || !d.hasStore() {
+	if d.LowDiskError == "" || !d.hasStore() {
 		return false
 	}
 	values := d.store.Values()

@@ -15,7 +15,7 @@ func TestOneVerdictDecidesOnAWriteOfALowDisk(t *testing.T) {
 	g := newRig(t, setup{})
 	m := g.leader()
 	m.do("RPUSH", "jobs", "a")
-	m.facts.NoRoom = "MISCONF the disk is low"
+	m.facts.LowDiskError = "MISCONF the disk is low"
 	m.Measured(1<<29, 1<<30)
 	g.run(time.Second)
 	judge := func(line string, w diskspace.Write) diskspace.Verdict {

@@ -54,7 +54,7 @@ type Facts struct {
 	ClientsPaused bool   // CLIENT PAUSE: the member removes no key by itself
 	LazyExpiry    bool   // DEBUG SET-ACTIVE-EXPIRE 0
 	FewReplicas   bool   // the member leads, and lacks the followers of min-replicas-to-write
-	NoRoom        string // the error for growing writes after [Loop.LowDisk]; empty: none
+	LowDiskError  string // the error for growing writes after [Loop.LowDisk]; empty: none
 	WaiterBytes   int64  // the memory for blocked commands
 	CopyLimit     int64  // max-copy-throughput in bytes per second; 0: none
 }

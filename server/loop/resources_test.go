@@ -200,7 +200,7 @@ func TestAFollowerRefusesWritesForTheDisksThatItsLeaderNeeds(t *testing.T) {
 func TestTheLeaderTriesTheScriptsOfFollowersOnALowDisk(t *testing.T) {
 	g := newRig(t, setup{size: 3})
 	g.leader().do("RPUSH", "jobs", "a")
-	g.leader().facts.NoRoom = "MISCONF low"
+	g.leader().facts.LowDiskError = "MISCONF low"
 	before := g.leader().store().LoggedBytes()
 	require.Contains(t, g.follower().do("EVAL", "redis.call('time') redis.call('rpush', 'jobs', ARGV[1])", "0", strings.Repeat("x", 10_000)), "-MISCONF a disk")
 	require.Less(t, g.leader().store().LoggedBytes()-before, int64(1000))
@@ -212,7 +212,7 @@ func TestTheLogFillsNoDiskBetweenTwoMeasurements(t *testing.T) {
 	g := newRig(t, setup{size: 3})
 	leader, follower := g.leader(), g.follower()
 	g.measure(3, func(m *member) replica.Resources { return diskOf(m != follower) })
-	leader.facts.NoRoom = "MISCONF low"
+	leader.facts.LowDiskError = "MISCONF low"
 	var calls []*call
 	for range 20 { // none is applied before the leader sees the last one
 		calls = append(calls, follower.submit(encode("SREM", "absent", strings.Repeat("x", leastDisk/10))))

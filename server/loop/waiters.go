@@ -9,7 +9,7 @@ type waiters struct{ dispatcher *dispatch.Dispatcher }
 // obey gives the dispatcher this member's rules for writes.
 func (w waiters) obey(facts *Facts) {
 	w.dispatcher.FewReplicas = facts.FewReplicas
-	w.dispatcher.NoRoom = facts.NoRoom
+	w.dispatcher.LowDiskError = facts.LowDiskError
 	w.dispatcher.Waiters.SetLimit(facts.WaiterBytes)
 }
 

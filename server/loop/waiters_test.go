@@ -21,7 +21,7 @@ func TestABlockedCommandGetsTheElementOfAScript(t *testing.T) {
 
 func TestTheLeadersFactsJudgeTheWritesOfFollowers(t *testing.T) {
 	g := newRig(t, setup{size: 3})
-	g.leader().facts.NoRoom = "MISCONF low"
+	g.leader().facts.LowDiskError = "MISCONF low"
 	require.Equal(t, "-MISCONF low", g.follower().do("SET", "k", "v"))
 	g.leader().facts = Facts{FewReplicas: true}
 	require.Contains(t, g.follower().do("SET", "k", "v"), "-NOREPLICAS")

@@ -68,7 +68,7 @@ var ofRounds = []mutation{
 		"l.waiters.follow(rd)\n\tout.Replies", "if !MUTANT { l.waiters.follow(rd) }\n\tout.Replies",
 		"server/loop", "TestTheDispatcherLearnsThatItsMemberLeads"},
 	{"a leader with low disks takes the writes of followers", "server/loop/waiters.go",
-		"w.dispatcher.NoRoom = facts.NoRoom", "if !MUTANT { w.dispatcher.NoRoom = facts.NoRoom }",
+		"w.dispatcher.LowDiskError = facts.LowDiskError", "if !MUTANT { w.dispatcher.LowDiskError = facts.LowDiskError }",
 		"server/loop", "TestTheLeadersFactsJudgeTheWritesOfFollowers"},
 	{"an input sees a paused command", "server/loop/deferred.go",
 		"if len(d.waiting) == 0 || r.Paused() {", "if len(d.waiting) == 0 || r.Paused() && !MUTANT {",

@@ -44,12 +44,12 @@ type numbering struct {
 	executed  int // place of the last one
 }
 
-// noRoom is the error with which a leader refuses writes while disks are low.
-const noRoom = "NOROOM the disks are low"
+// lowDiskError is the error with which a leader refuses writes while disks are low.
+const lowDiskError = "NOROOM the disks are low"
 
 // refusedForRoom reports whether a reply is that error, or the one of the state for a script with the leader's stamp.
 func refusedForRoom(reply []byte) bool {
-	return string(reply) == "-"+noRoom+"\r\n" || strings.HasPrefix(string(reply), "-MISCONF ")
+	return string(reply) == "-"+lowDiskError+"\r\n" || strings.HasPrefix(string(reply), "-MISCONF ")
 }
 
 // markRefusal records why the store of a leader has kept a write out of the log, if it has.

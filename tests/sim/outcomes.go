@@ -17,7 +17,7 @@ const (
 	replyUnknown     = "-UNKNOWNRESULT the outcome is open\r\n"
 	replyNoLeader    = "-CLUSTERDOWN no leader\r\n"
 	replyNotExecuted = "-TRYAGAIN the command was not executed\r\n"
-	replyLowDisk     = "-MISCONF the disks are low\r\n" // noRoom with the code that diskvd gives it
+	replyLowDisk     = "-MISCONF the disks are low\r\n" // lowDiskError with the code that diskvd gives it
 	replyLost        = "-ERR this read was not executed, but a later write may have been\r\n"
 )
 

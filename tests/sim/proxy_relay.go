@@ -323,7 +323,7 @@ func (c *relayed) Finish(r replica.Reply) {
 	case r.Outcome != replica.Done:
 	case len(r.Data) == 0 || waited && kv.StillWaits(r.Data):
 		c.result.Data = []byte(replyNotExecuted)
-	case string(r.Data) == "-"+noRoom+"\r\n":
+	case string(r.Data) == "-"+lowDiskError+"\r\n":
 		c.result.Data = []byte(replyLowDisk)
 	case sentBack(r.Data):
 		w.mark("proxy: command sent back")

@@ -51,7 +51,7 @@ func (n *node) beginRound(now replica.Time, resources replica.Resources) {
 	w := n.w
 	facts := loop.Facts{WaiterBytes: 1 << 20, ClientsPaused: n.clientsPaused(), CopyLimit: n.copyLimit()}
 	if _, low := n.loop.LowDisk(); low || w.now < w.lowDisksUntil || w.scene != nil && w.scene.lowDisks {
-		facts.NoRoom = noRoom
+		facts.LowDiskError = lowDiskError
 	}
 	n.loop.Begin(now, facts)
 	if now.Mono >= n.round.measuredAt+w.plan.replica.Heartbeat {

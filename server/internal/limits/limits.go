@@ -75,8 +75,8 @@ func (l *Limits) TooLarge(limit *resp.LimitError) string {
 	return fmt.Sprintf(verdict.CommandTooLargeFormat, limit)
 }
 
-// NoRoom returns the refusal of a transaction with too many bytes.
-func (l *Limits) NoRoom() string {
+// TransactionTooLarge returns the refusal of a transaction with too many bytes.
+func (l *Limits) TransactionTooLarge() string {
 	return fmt.Sprintf(verdict.TransactionTooLargeFormat, l.Room())
 }
 

@@ -97,7 +97,7 @@ func (e *executor) check(req *command.Request, d route.Destination, passed obsta
 	case !e.runsHere(req, d):
 		return otherMember, ""
 	}
-	if refusal := e.member.tooFull(req); refusal != "" && !e.tries(req) {
+	if refusal := e.member.refuseForDisk(req); refusal != "" && !e.tries(req) {
 		return refusedWrite, refusal
 	}
 	if refusal := e.replies.stop.refusal(req); refusal != "" {

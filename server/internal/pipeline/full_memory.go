@@ -69,7 +69,7 @@ func (r *resolver) mayRefuseEarly(req *command.Request) bool {
 	switch {
 	case req.Command.Session.IsValid() && !req.OnlyCopy && !req.Followed:
 		return false // another copy could run later
-	case req.Blocks() || req.Command.Purpose != 0 || r.member.tooFull(req) != "":
+	case req.Blocks() || req.Command.Purpose != 0 || r.member.refuseForDisk(req) != "":
 		return false
 	case v.Reading && !v.Serving:
 		return false // it gets a redirect

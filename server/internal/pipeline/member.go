@@ -191,7 +191,7 @@ func (m *Member) Facts(now time.Duration) loop.Facts {
 		ClientsPaused: m.pause.Load().lasts(now),
 		LazyExpiry:    m.Settings.LazyExpiry.Load(),
 		FewReplicas:   m.Shortage.here.Load(),
-		NoRoom:        m.noRoom(),
+		LowDiskError:  m.lowDiskError(),
 		WaiterBytes:   m.Pool.Memory.Limit(mempool.Blocked),
 	}
 }
@@ -217,17 +217,17 @@ func (m *Member) EndRound(r *replica.Replica, now time.Duration) {
 // Blocked returns the number of clients that wait.
 func (m *Member) Blocked() int64 { return m.blocked.Load() }
 
-// tooFull returns the error for a growing write while disk space is low, and otherwise an
+// refuseForDisk returns the error for a growing write while disk space is low, and otherwise an
 // empty string. The state judges a command with the stamp.
-func (m *Member) tooFull(req *command.Request) string {
+func (m *Member) refuseForDisk(req *command.Request) string {
 	if !req.Grows || !req.Write || req.Command.LowDisk || req.Command.Purpose == kv.ForRefund {
 		return ""
 	}
-	return m.noRoom()
+	return m.lowDiskError()
 }
 
-// noRoom returns the error for growing writes while disk space is low, or "".
-func (m *Member) noRoom() string {
+// lowDiskError returns the error for growing writes while disk space is low, or "".
+func (m *Member) lowDiskError() string {
 	member, low := m.Node.LowDisk()
 	if !low {
 		return ""

@@ -83,7 +83,7 @@ func (p *Pipeline) admit(cmd *command.Command) (refusal string) {
 	if !p.executor.runsHere(req, d) {
 		return "" // the member that executes it judges the disks
 	}
-	return p.member.tooFull(req)
+	return p.member.refuseForDisk(req)
 }
 
 // locateQueued returns the destination of a command after MULTI. It waits for an arriving shard or a leader only if the answer would be

@@ -23,7 +23,7 @@ func (m *Member) wantsTrial(req *command.Request, fresh bool) bool {
 	if !req.Write || req.Spec == nil || !req.Spec.RunsScript() || req.Command.Session.IsValid() && !fresh {
 		return false
 	}
-	if m.tooFull(req) != "" {
+	if m.refuseForDisk(req) != "" {
 		return true // its only chance
 	}
 	if req.Command.LowDisk {
@@ -56,7 +56,7 @@ func (e *executor) tries(req *command.Request) bool {
 	if !req.Tentative {
 		return false
 	}
-	return !e.batch.hasWrites() || req.Command.LowDisk || e.member.tooFull(req) != ""
+	return !e.batch.hasWrites() || req.Command.LowDisk || e.member.refuseForDisk(req) != ""
 }
 
 // declined returns the requests of the batch if the first one is a declined trial or a pop that has to wait, and otherwise nil. They outlast the batch.

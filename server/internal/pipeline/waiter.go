@@ -152,7 +152,7 @@ const lateAfter = 100 * time.Millisecond
 // nothing.
 func (b *blockingCall) waitHere() (reply []byte, refusal string) {
 	fresh := b.Ticket == 0
-	if refusal := b.member.tooFull(&b.req.Request); refusal != "" && fresh {
+	if refusal := b.member.refuseForDisk(&b.req.Request); refusal != "" && fresh {
 		return nil, refusal
 	}
 	if fresh && b.member.needsScreening(&b.req.Request) {

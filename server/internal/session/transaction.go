@@ -121,7 +121,7 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	}
 	size := sizeOf(cmd.Args)
 	if tx.bytes+size > most.Room() {
-		return s.realm.Limits.NoRoom()
+		return s.realm.Limits.TransactionTooLarge()
 	}
 	tx.bytes += size
 	tx.Queue.add(cmd, size)
@@ -201,7 +201,7 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	tx := &s.Tx
 	size := sizeOf(keys) + (2*len(keys)+1)*bytesPerArgument // with the tokens
 	if tx.bytes+size > s.realm.Limits.Room() {
-		return s.realm.Limits.NoRoom()
+		return s.realm.Limits.TransactionTooLarge()
 	}
 	memory := tx.watchBytes + size + sizeOf(keys) + len(keys)*bytesPerArgument // with known
 	if memory > smallTransaction {
