@@ -20,8 +20,8 @@ func (s *Store) try(r *reading, dst []byte, a *exec.Request) (reply []byte, retr
 	way := r.Way
 	way.Mode = command.Trial
 	way.Allowance = exec.Allowance{}
-	if r.terms.MayRefuse {
-		return s.tryForRefusal(way, r.terms.NextLimit, dst, a)
+	if r.wantsRefusal {
+		return s.tryForRefusal(way, r.nextLimit, dst, a)
 	}
 	return s.runTrial(way, dst, a)
 }
@@ -42,7 +42,8 @@ func (s *Store) runTrial(way exec.Way, dst []byte, a *exec.Request) (reply []byt
 
 // effectOfDryRun runs the decoded write as a probe or a rehearsal, at a time in ns. Call it inside [Store.examineWrite].
 func (s *Store) effectOfDryRun(mode command.Mode, now int64, a *exec.Request) exec.Effect {
-	way := s.wayAt(mode, now)
+	var way exec.Way
+	s.setWay(&way, mode, now)
 	way.Allowance = examiningAllowance
 	s.replan()
 	s.scripting.QueryTime = max(s.logTime, now)

@@ -46,13 +46,17 @@ type QueryTerms struct {
 // reading is the way of a query, and its way to values on disk.
 type reading struct {
 	exec.Way
-	step  spill.Step // while it has its allowance
-	terms QueryTerms
+	step spill.Step // while it has its allowance
+	// See [QueryTerms].
+	wantsRefusal bool
+	nextLimit    int64
 }
 
-// wayAt returns the way of a command outside the log, at a time in ns.
-func (s *Store) wayAt(mode command.Mode, now int64) exec.Way {
-	return exec.Way{Mode: mode, Now: max(s.logTime, now) / nanosPerMilli, LogsMisses: s.stats.deletions.Held()}
+// setWay makes the zero w the way of a command outside the log, at a time in ns.
+func (s *Store) setWay(w *exec.Way, mode command.Mode, now int64) {
+	w.Mode = mode
+	w.Now = max(s.logTime, now) / nanosPerMilli
+	w.LogsMisses = s.stats.deletions.Held()
 }
 
 // Query executes a read and appends its reply to dst, in RESP3. The query is
@@ -78,7 +82,9 @@ func (s *Store) QueryOrBegin(dst []byte, now int64, query []byte) (reply []byte,
 
 // QueryOn is [Store.Query] on some terms. If it returns a long read, dst is unchanged.
 func (s *Store) QueryOn(terms QueryTerms, dst []byte, now int64, query []byte) (reply []byte, long *LongRead, ok bool) {
-	r := reading{Way: s.wayAt(command.Query, now), terms: terms}
+	var r reading // filled in place, because a copy shows in the cost of a GET
+	s.setWay(&r.Way, command.Query, now)
+	r.wantsRefusal, r.nextLimit = terms.MayRefuse, terms.NextLimit
 	r.NowIsBound = terms.TimeIsBound
 	r.AtReplica = terms.AtReplica
 	if !terms.Long {
@@ -121,7 +127,7 @@ func (s *Store) query(r *reading, dst []byte, now int64, query []byte) (reply []
 		s.stats.requests++
 	}
 	if refusal == "" {
-		refusal = s.checkQuery(cmd, a, r.terms.MayRefuse)
+		refusal = s.checkQuery(cmd, a, r.wantsRefusal)
 	}
 	switch {
 	case refusal != "":
