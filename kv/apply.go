@@ -276,7 +276,9 @@ func (s *Store) runLogged(dst []byte, cmd *Command, a *exec.Request) []byte {
 	case exec.Done:
 		s.watchDeletions(cmd, &a.Admission)
 		s.commit(a)
-		s.countLookups(&s.exec.Call)
+		if s.exec.Lookups != (command.Lookups{}) {
+			s.countLookups(&s.exec.Call)
+		}
 	case exec.Overdrawn:
 		s.discard()
 		if a.Read.Applies {

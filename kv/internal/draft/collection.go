@@ -162,8 +162,11 @@ func (v *Collection) Splice(from, to int, add ...seq.Entry) {
 	}
 	c, size := v.C, 0
 	for i := range add {
-		AdmitEntry(c, add[i], from)
+		checkSize(c, add[i].Size())
 		size += add[i].Size()
+	}
+	if !c.Has(release.DigestOfResults) {
+		digestEdit(c, from, add...)
 	}
 	edit := v.editWork()
 	c.Spend(edit + work.Entry*len(add))
@@ -225,8 +228,15 @@ func (v *Collection) spliceInSteps(from, to int, add []seq.Entry) {
 // position to the digest, so each algorithm must keep the order of its edits at that level.
 func AdmitEntry(c *command.Call, e seq.Entry, position int) {
 	checkSize(c, e.Size())
-	if c.Logged && !c.Has(release.DigestOfResults) {
-		c.Space.AddEffect(keyspace.Checksum(e.Key, e.Value) ^ uint64(position)<<32)
+	if !c.Has(release.DigestOfResults) {
+		digestEdit(c, position, e)
+	}
+}
+
+// digestEdit adds new entries to the digest of level 0.1.
+func digestEdit(c *command.Call, position int, added ...seq.Entry) {
+	for i := 0; i < len(added) && c.Logged; i++ {
+		c.Space.AddEffect(keyspace.Checksum(added[i].Key, added[i].Value) ^ uint64(position)<<32)
 	}
 }
 

@@ -72,7 +72,11 @@ func (s *Space) Successor(old Item, kind Type, key []byte, entries *seq.Seq, exp
 	if s.Editor().Owns(old.Large()) {
 		spare.retire(old.Piece)
 	}
-	return Item{old.Piece.WithTree(entries, expiry, spare.take())}.withFirstDate()
+	it := Item{old.Piece.WithTree(entries, expiry, spare.take())}
+	if kind == TypeHash {
+		return it.withFirstDate()
+	}
+	return it
 }
 
 // spareItems passes the memory of large items from the command that has replaced them to the next ones that need

@@ -173,11 +173,20 @@ func (s *Space) put(db *Database, id shard.ID, it Item, fresh int) (old Item, ex
 // Replace stores an item and returns the previous item of its key.
 func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed bool) {
 	d := s.Mutable(db, id)
-	old, existed = d.put(it)
+	old, existed = d.SetItem(it)
 	s.Recount(d, old, it)
 	if !existed {
 		s.CountIn(db, id, 1, 0)
 	}
+	if old.Expiry() != 0 || it.Expiry() != 0 || old.HasDates() || it.HasDates() {
+		s.replaceDeadlines(db, id, d, old, it)
+	}
+	return old, existed
+}
+
+// replaceDeadlines updates the indexes of expiry after an item has replaced old, which may be the zero item.
+func (s *Space) replaceDeadlines(db *Database, id shard.ID, d *ShardData, old, it Item) {
+	d.replaceDeadline(old, it)
 	before, after := old.Expiry(), it.Expiry()
 	if before != 0 {
 		s.Count(db, 0, -1)
@@ -191,12 +200,10 @@ func (s *Space) Replace(db *Database, id shard.ID, it Item) (old Item, existed b
 	} else if before != after {
 		db.Index(id, d)
 	}
-	return old, existed
 }
 
-// put stores an item and returns the previous item of its key.
-func (d *ShardData) put(it Item) (old Item, replaced bool) {
-	old, replaced = d.SetItem(it)
+// replaceDeadline replaces the entry of old in the shard's index.
+func (d *ShardData) replaceDeadline(old, it Item) {
 	before, after := old.Expiry(), it.Expiry()
 	if before != 0 && before != after {
 		d.Deadlines.Delete(old.Deadline())
@@ -206,7 +213,6 @@ func (d *ShardData) put(it Item) (old Item, replaced bool) {
 		// the old item.
 		d.Deadlines.ReplaceOrInsert(it.Deadline())
 	}
-	return old, replaced
 }
 
 // Remove removes a key and returns its item.
