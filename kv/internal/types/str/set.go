@@ -31,6 +31,15 @@ func (o *setOptions) allow(c *command.Call, old keyspace.Item, found bool) bool 
 
 // set implements SET key value [NX | XX | condition] [GET] [EX n | PX n | EXAT n | PXAT n | KEEPTTL].
 func set(c *command.Call) {
+	if len(c.Args) > 3 {
+		setWithOptions(c)
+	} else if c.Fits(len(c.Args[2])) && !c.Checking() {
+		c.Set(c.Args[1], c.Args[2], 0)
+		c.OK()
+	}
+}
+
+func setWithOptions(c *command.Call) {
 	var o setOptions
 	if !o.parse(c, 3, false) {
 		return
