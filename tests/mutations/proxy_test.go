@@ -90,7 +90,7 @@ var ofProxy = []mutation{
 		"internal/redis/proxy", "TestAReadOfAResultWaitsForItsSubscription"},
 	{"a read between two writes gets no number", "internal/redis/proxy/round.go",
 		"r == read && i < p.lastWrite", "r == read && i < p.lastWrite && !MUTANT",
-		"tests/sim", "TestProxy"},
+		"tests/sim", "TestProxy -sim.proxyseeds=60"},
 	{"a transaction runs without its watched keys", "internal/redis/proxy/link.go",
 		"c.state.watchLost = c.state.watching", "c.state.watchLost = c.state.watching && !MUTANT",
 		sidecar, "TestAWatchedTransactionAbortsUnlessItHasRun"},
