@@ -13,6 +13,7 @@ type feature struct {
 	settings []string // an import and a standby do not copy these
 	schema   []string
 	login    []string
+	before   []string     // precedes each write, and may be refused without it
 	write    []string     // adds an item, whole or not at all
 	count    string       // answers how often the item was added
 	check    func(*trial) // may be nil
@@ -37,9 +38,10 @@ var features = []feature{
 	},
 	{
 		// The first command waits until its timeout, so events meet blocked clients.
-		name:  "blocking commands",
-		write: []string{"BLPOP {f}empty 0.02", "RPUSH {f}job:# x", "BLMOVE {f}job:# {f}item:# LEFT RIGHT 0.02"},
-		count: "LLEN {f}item:#",
+		name:   "blocking commands",
+		before: []string{"BLPOP {f}empty 0.02"},
+		write:  []string{"RPUSH {f}job:# x", "BLMOVE {f}job:# {f}item:# LEFT RIGHT 0.02"},
+		count:  "LLEN {f}item:#",
 	},
 	{
 		name:  "expiring fields",

@@ -159,7 +159,7 @@ func (s *trial) during(event func()) {
 func (s *trial) write(number int, writes, reads plainConn) {
 	w := &s.writers[number]
 	item := len(w.items)*len(s.writers) + number
-	commands := slices.Clone(s.feature.write)
+	commands := slices.Concat(s.feature.before, s.feature.write)
 	for list := range w.lists {
 		commands = append(commands, "RPUSH "+listOf(number, list)+" #")
 	}
@@ -173,7 +173,7 @@ func (s *trial) write(number int, writes, reads plainConn) {
 			time.Sleep(pause)
 		}
 	})
-	replies := s.pipeline(writes, item, commands...)
+	replies := s.pipeline(writes, item, commands...)[len(s.feature.before):]
 	answered.Store(true)
 	watching.Wait()
 
