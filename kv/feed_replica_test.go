@@ -12,8 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/data/stream"
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -132,7 +134,7 @@ func liveData(t *testing.T, s *kv.Store, wallOffset, date int64) map[string]stri
 		}
 		for _, it := range record.Items {
 			if expiry := it.ExpiryDate(wallOffset); expiry == 0 || expiry > date {
-				if value := liveValue(&it, wallOffset, date); value != "[]" {
+				if value := liveValue(&it, s.Level(), wallOffset, date); value != "[]" {
 					data[fmt.Sprintf("%d %q", db, it.Key)] = fmt.Sprint(it.Type, " ", expiry, " ", value)
 				}
 			}
@@ -142,13 +144,18 @@ func liveData(t *testing.T, s *kv.Store, wallOffset, date int64) map[string]stri
 	return data
 }
 
-func liveValue(it *kv.ImageItem, wallOffset, date int64) string {
+func liveValue(it *kv.ImageItem, level release.Level, wallOffset, date int64) string {
 	switch it.Type {
 	case kv.TypeString:
 		return "=" + string(it.Value)
 	case kv.TypeStream:
 		content := it.Collection.Stream()
-		for _, g := range content.Groups {
+		// No command can give a replica a released entry that is deleted, so the stream acknowledges it.
+		isDead := func(p stream.Pending) bool {
+			return level >= release.ReplicaDialects && p.Released() && !slices.ContainsFunc(content.Entries, func(e stream.Entry) bool { return e.ID == p.ID })
+		}
+		for n, g := range content.Groups {
+			content.Groups[n].Pending = slices.DeleteFunc(g.Pending, isDead)
 			for i := range g.Consumers {
 				g.Consumers[i].Seen, g.Consumers[i].Active = 0, 0
 			}
