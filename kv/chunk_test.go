@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/golden"
+	"diskv/internal/release"
 	"diskv/kv"
 	"diskv/kv/internal/sharding"
 	"diskv/shard"
@@ -348,4 +349,20 @@ func TestNoExpiryDuringMigration(t *testing.T) {
 	b.sleep(kv.SessionLifetime)
 	require.Contains(t, b.do(once(kv.NewSessionID(epoch, 7), 3, "foo", "INCR foo")), "-SESSIONEXPIRED")
 	require.Equal(t, "_\r\n", b.do("GET bar"))
+}
+
+func TestASessionThatExpiresDuringAMoveStaysExpired(t *testing.T) {
+	for level, want := range map[release.Level]string{release.SteadySessionTime: "-" + kv.CodeSessionExpired, release.Seventh: ":3"} {
+		a, b, o := goldenMove(t)
+		b.store.RaiseLevel(level)
+		firstSession, err := o.Chunk(nil, 1)
+		require.NoError(t, err)
+		require.Equal(t, "+OK\r\n", b.apply(kv.MigrationFormat.AppendInstall(nil, 2, 1, firstSession)))
+		require.Equal(t, 1, b.store.Sessions())
+
+		b.sleep(kv.SessionLifetime + time.Minute)
+		b.pull(a, 1)
+		reply := b.do(once(kv.NewSessionID(epoch, 7), 3, "foo", "INCR foo"))
+		require.True(t, strings.HasPrefix(reply, want), "level %v: %s", level, reply)
+	}
 }

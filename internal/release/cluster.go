@@ -36,3 +36,6 @@ const ClusterForward = Eighth
 
 // NoSlotsInClusters refuses DISKV.SLOT in a sharded cluster, where a key that moves gets its slot from another log.
 const NoSlotsInClusters = Eighth
+
+// SteadySessionTime keeps the session time of a new group from going back in the middle of a stream of shards.
+const SteadySessionTime = Eighth

@@ -90,7 +90,7 @@ func (s *State) install(config uint64, from shard.GroupID, chunk []byte, f Facts
 	}
 
 	s.freezeAwaited(in, f.LogTime)
-	s.adoptSessionTime(h.SessionTime/nanosPerMilli - f.now())
+	s.adoptSessionTime(h.SessionTime/nanosPerMilli-f.now(), f.Level)
 	cost += s.installEntries(in, entries, millisAhead(f.LogTime, h.LogTime), f.now())
 	in.cursor = bytes.Clone(h.Next)
 	if h.Last || in.awaited == (shardSet{}) {
@@ -250,9 +250,10 @@ func (s *State) shiftDates(d *keyspace.ShardData, old keyspace.Item, ahead, now 
 
 // adoptSessionTime takes the offset of session time, in ms, that matches a group that gives shards, if
 // that is ahead. A group that holds nothing takes it in any case, so that the groups of a cluster start
-// with the same session time.
-func (s *State) adoptSessionTime(offset int64) {
-	if offset > s.sessions.Offset() || s.holdsNothing() {
+// with the same session time. That ends with its first chunk, whose sessions may have expired since, and would seem new.
+func (s *State) adoptSessionTime(offset int64, level release.Level) {
+	hasChunks := level >= release.SteadySessionTime && slices.ContainsFunc(s.incoming, func(in incoming) bool { return len(in.cursor) > 0 })
+	if offset > s.sessions.Offset() || !hasChunks && s.holdsNothing() {
 		s.sessions.SetOffset(offset)
 		s.space.ResetDue(s.sessions.NextEnd())
 	}
