@@ -5,9 +5,6 @@ import "time"
 // A replica has no timers: every timeout is a comparison in Tick. Frequent ticks would keep an idle member's
 // processor awake, and rare ones would delay requests. So the replica tells its driver when it needs the next one.
 
-// choreInterval is the least time between two runs of the chores. A busy member has a round for nearly each message.
-const choreInterval = 5 * time.Millisecond
-
 // Tick sets the time. The driver must call it before every other input.
 func (r *Replica) Tick(now Time) {
 	passed := now.Mono - r.now.Mono
@@ -16,40 +13,30 @@ func (r *Replica) Tick(now Time) {
 		r.tickForming()
 		return
 	}
-	r.values.fetcher.Now = now.Mono
 	r.watchClock()
 	r.core.Tick(now.Mono)
 	r.updateRole()
-	if now.Mono >= r.choresAt {
-		r.choresAt = now.Mono + choreInterval
-		r.doChores(passed)
-	}
-	r.tickSnapshots()
-	r.tickClock()
-	r.tickReports()
-}
-
-// doChores does the regular tasks that can wait for some milliseconds. A tick precedes the inputs of its round, so none of them
-// can answer an input before the next tick anyway. A change of the leader makes them due at once.
-func (r *Replica) doChores(sinceLastTick time.Duration) {
 	r.tickValues()
 	r.tickBusy()
-	r.expireRequests(sinceLastTick)
+	r.expireRequests(passed)
 	r.measurePace()
 	r.tickSender()
 	r.tickIntake()
 	r.tickReads()
 	r.tickSharing()
+	r.tickSnapshots()
 	r.tickReceipts()
 	r.tickRecovery()
-	r.rollbackDetector.tick(r.now.Mono, r.others(), r.leading, r.core.Applied())
+	r.rollbackDetector.tick(now.Mono, r.others(), r.leading, r.core.Applied())
+	r.tickClock()
+	r.tickReports()
 	r.tickLevels()
 	r.tickProfiles()
 	r.tickMembers()
 	r.tickDigests()
-	r.appliedHistory.tick(r.now.Mono, r.core.Applied())
+	r.appliedHistory.tick(now.Mono, r.core.Applied())
 	if r.opts.ProbesDisk {
-		if r.disk.beginProbe(r.now.Mono) {
+		if r.disk.beginProbe(now.Mono) {
 			r.out.ProbeDisk = true
 		}
 	}
