@@ -36,6 +36,7 @@ var (
 	_ replica.Pausing       = Store{}
 	_ replica.Prefetcher    = Store{}
 	_ replica.Querying      = Store{}
+	_ replica.Running       = Store{}
 	_ replica.Sampling      = Store{}
 	_ replica.Stalling      = Store{}
 	_ replica.Uncapped      = Store{}

@@ -74,12 +74,13 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 // forbidden command gets an error reply, the same on every replica.
 //
 // From feature level 0.2 on, the head of an origin may precede the command. The store skips
-// such a command without a reply if it is not the origin's next one. See also [Store.Stalled].
+// such a command without a reply if it is not the origin's next one. From level 0.8 on, it may be a step
+// of a run. See also [Store.Stalled].
 func (s *Store) Apply(dst, encoded []byte) []byte {
 	s.caches.reads.forget()
 	s.appliedInBatch++
 	s.lowDisk.RecordCommand(len(encoded))
-	if s.stall.slot != 0 {
+	if s.Stalled() != 0 {
 		s.stall.skip(encoded)
 		return dst
 	}
@@ -87,10 +88,13 @@ func (s *Store) Apply(dst, encoded []byte) []byte {
 		s.replan()
 	}
 	outer := s.values.Begin(spill.Logged)
-	if head, body, ok := origin.Cut(encoded); ok && s.has(release.OriginHeads) {
+	switch head, body, ok := origin.Cut(encoded); {
+	case head.Step != 0 && s.has(release.Runs):
+		dst = s.applyOfRun(dst, head, encoded, body)
+	case ok && head.Step == 0 && s.has(release.OriginHeads):
 		dst = s.applyNumbered(dst, head, body)
-	} else {
-		s.pipeline.origin = 0
+	default:
+		s.pipeline.begin(0, 0)
 		dst = s.apply(dst, encoded)
 	}
 	if s.observers.waiters.mayCatch() {
@@ -106,7 +110,7 @@ func (s *Store) applyNumbered(dst []byte, head origin.Head, body []byte) []byte 
 		s.work += int64(len(body))
 		s.space.AddEffect(keyspace.Checksum(nil, body) ^ uint64(s.origins.Unfinished())<<32)
 	}
-	s.pipeline.origin = head.Origin
+	s.pipeline.begin(head.Origin, 0)
 	return s.origins.Apply(dst, s.space.Slot, head, body, s.apply)
 }
 
@@ -167,6 +171,9 @@ func (s *Store) trimReplies() {
 // applyCommand admits and executes a decoded command.
 func (s *Store) applyCommand(dst []byte, cmd *Command) []byte {
 	s.work -= int64(len(cmd.Client)) // nobody reads it, and the work paces the snapshots
+	if s.pipeline.step != 0 {
+		s.pipeline.applyTerms(cmd)
+	}
 	a, refusal := s.admit(cmd)
 	if a.Crossed || cmd.DB != 0 {
 		s.stats.clusterCheck.RecordAdmitted(cmd, &a.Admission, s.now()+s.wallOffset)

@@ -44,7 +44,12 @@ type stall struct {
 
 // Stalled returns the slot whose work has stalled the store, or 0. A stalled store skips every
 // command without a reply, until it applies an [origin.Mark] that has seen that slot.
-func (s *Store) Stalled() uint64 { return s.stall.slot }
+func (s *Store) Stalled() uint64 {
+	if s.pipeline.run.IsOpen() {
+		return 0
+	}
+	return s.stall.slot
+}
 
 // countLoggedWork adds the work of a logged command to that of the store, and of the slot.
 func (s *Store) countLoggedWork(used int) {

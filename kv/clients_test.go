@@ -37,29 +37,24 @@ func TestClientNeedsItsLevel(t *testing.T) {
 	require.Zero(t, m.store.Settings().LogClients)
 }
 
-// BenchmarkClientOfAPipeline measures the steps that handle the client of a piped SET: its encoding, its frame, and the
+// BenchmarkClientOfAPipeline measures the steps that handle the client of a piped SET: its encoding, its run, and the
 // execution at three members. One operation is a pipeline of 16 commands.
 func BenchmarkClientOfAPipeline(b *testing.B) {
 	for name, client := range map[string]clienttag.Tag{"without": nil, "with": clienttag.New("10.0.0.7:51234", "billing-worker-7f9c6d5b8-x2k4q")} {
 		b.Run(name, func(b *testing.B) {
 			s := kv.New()
 			s.RaiseLevel(release.Current)
-			cmd := kv.Command{Client: client, Args: [][]byte{[]byte("SET"), []byte("key"), make([]byte, 100)}}
-			var encoded, frame, reply []byte
-			var commands [][]byte
-			memory := make([]byte, 8<<10)
+			cmd := kv.Command{Args: [][]byte{[]byte("SET"), []byte("key"), make([]byte, 100)}}
+			var reply []byte
+			commands := make([][]byte, 16)
 			for b.Loop() {
-				frame = origin.BeginPipeline(frame[:0], origin.Head{Kind: origin.Command}, client)
-				for range 16 {
-					encoded = cmd.Append(encoded[:0])
-					_, body := clienttag.Cut(encoded)
-					frame = origin.AppendPiped(frame, body)
+				for i := range commands {
+					commands[i] = cmd.Append(commands[i][:0])
 				}
+				bundle := origin.NewBundle(&origin.Terms{Client: client}, commands)
 				for range 3 {
-					p, _ := origin.ReadPipeline(frame)
-					commands = p.Unpack(commands[:0], memory)
-					for _, command := range commands {
-						reply = s.Apply(reply[:0], command[origin.HeadBytes:])
+					for step := range bundle.Entries() {
+						reply = s.Apply(reply[:0], step)
 					}
 				}
 			}

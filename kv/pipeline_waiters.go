@@ -91,8 +91,6 @@ func (s *Store) Yields(encoded []byte) bool {
 	if !s.pipeline.replies.owed.due {
 		return false
 	}
-	if _, body, headed := origin.Cut(encoded); headed {
-		encoded = body
-	}
-	return request.IsCounted(encoded)
+	head, body, _ := origin.Cut(encoded)
+	return head.Step.IsLater() || request.IsCounted(body)
 }

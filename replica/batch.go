@@ -19,7 +19,7 @@ import (
 const (
 	firstBatchVersion  = 1
 	batchVersion       = 2 // adds the working memory, and needs feature level 0.2
-	framedBatchVersion = 3 // may hold an [origin.Pipeline]; see [release.FramedPipelines]
+	framedBatchVersion = 3 // only read: may hold an [origin.Pipeline]; see [release.FramedPipelines]
 	leapBatchVersion   = 4 // adds a leap of log time, and holds no pipeline; see [release.DateLeaps]
 )
 
@@ -60,8 +60,6 @@ func (b *Batch) WallTime() int64 { return b.Time + b.WallOffset }
 func appendBatch(dst []byte, b Batch) []byte {
 	version := byte(batchVersion)
 	switch {
-	case b.framed:
-		version = framedBatchVersion
 	case b.Leap != 0:
 		version = leapBatchVersion
 	case b.WorkingMemory == 0:

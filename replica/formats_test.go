@@ -347,7 +347,9 @@ func FuzzDecodeBatch(f *testing.F) {
 		b, err := readFrames(in, nil)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(b.Commands), len(in)/4, "memory is bounded by the input")
-		require.Equal(t, in, appendBatch(nil, b))
+		if !b.framed { // only earlier releases write that version
+			require.Equal(t, in, appendBatch(nil, b))
+		}
 	})
 }
 

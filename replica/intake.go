@@ -16,7 +16,7 @@ type Dispatcher interface {
 	// Holds reports whether new requests must wait.
 	Holds() bool
 	// Screen may replace a command of another member, by another command or by an error reply.
-	// It may see a command more than once.
+	// It gets the command with its head, returns it without, and may see it more than once.
 	Screen(command []byte) (replacement, refusal []byte)
 	// Proposed follows the proposal of each command. last marks the end of a pipeline.
 	Proposed(command []byte, last bool)
@@ -64,14 +64,6 @@ type arrival struct {
 	paxos.Request
 	from  *stream // nil for a command without a number
 	token Token   // of such a command
-}
-
-// takeBack removes the last command of a group without origins.
-func (in *intake) takeBack(now time.Duration) sender.Command {
-	n := len(in.queue) - 1
-	a := in.queue[n]
-	in.queue, in.bytes = slices.Delete(in.queue, n, n+1), in.bytes-len(a.Command)
-	return sender.Command{Token: a.token, Bytes: a.Command, Since: now, Follows: a.Kind == paxos.RequestNext}
 }
 
 func (in *intake) add(a arrival) {
@@ -241,12 +233,23 @@ func (r *Replica) takeIntake() {
 	in.queue, in.bytes = reuse.Emptied(in.queue), 0
 }
 
-// proposeArrival queues a command for the log. last marks the end of its pipeline.
+// proposeArrival queues a request for the log. last marks the end of its pipeline.
 func (r *Replica) proposeArrival(a *arrival, last bool) {
-	if p, piped := origin.ReadPipeline(a.Command); piped && a.from != nil {
-		r.proposePipeline(a, &p, last)
+	if a.from == nil {
+		r.proposeEntry(a, last)
 		return
 	}
+	if b, steps := origin.ReadBundle(a.Command); steps > 0 {
+		r.proposeBundle(a, b, steps)
+	} else if p, piped := origin.ReadPipeline(a.Command); piped {
+		r.proposeEach(*a, p.Unpack(nil, make([]byte, p.UnpackedBytes())), last)
+	} else {
+		r.proposeEntry(a, last)
+	}
+}
+
+// proposeEntry is proposeArrival for one command.
+func (r *Replica) proposeEntry(a *arrival, last bool) {
 	d, follows := r.intake.dispatcher, a.Kind == paxos.RequestNext
 	h, body, _ := origin.Cut(a.Command)
 	switch {
@@ -256,7 +259,8 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 		r.Propose(a.token, a.Command)
 	default:
 		if d != nil && h.Kind == origin.Command && a.from.member != r.id.Index {
-			h, body = screen(d, a, h, body)
+			a.Command = screen(d, a.Command)
+			h, body, _ = origin.Cut(a.Command)
 		}
 		screenUpload(d, a, h, body)
 		r.proposals.addRelayed(command{bytes: a.Command, since: r.now.Mono, follows: follows, awaitedBy: paxos.Only(a.from.member)})
@@ -266,30 +270,26 @@ func (r *Replica) proposeArrival(a *arrival, last bool) {
 	}
 }
 
-// proposePipeline is proposeArrival for a frame with several commands.
-func (r *Replica) proposePipeline(a *arrival, p *origin.Pipeline, last bool) {
-	if r.intake.mustUnpack(a.from, p) {
-		single := *a
-		for i, cmd := range p.Unpack(make([][]byte, 0, p.Len()), make([]byte, p.UnpackedBytes())) {
-			single.Command = cmd
-			r.proposeArrival(&single, last && i == p.Len()-1)
-			single.Kind = paxos.RequestNext
-		}
+// proposeBundle is proposeArrival for a run.
+func (r *Replica) proposeBundle(a *arrival, b origin.Bundle, steps int) {
+	if r.intake.mustUnpack(a.from, b) {
+		r.proposeEach(*a, slices.AppendSeq(make([][]byte, 0, steps), b.Entries()), true)
 		return
 	}
-	r.proposals.addRelayed(command{
-		bytes: a.Command, since: r.now.Mono, follows: a.Kind == paxos.RequestNext, awaitedBy: paxos.Only(a.from.member),
-		further: p.Len() - 1, saved: p.UnpackedBytes() - len(a.Command),
-	})
-	if d := r.intake.dispatcher; d != nil {
-		for i, body := range p.All() {
-			d.Proposed(body, last && i == p.Len()-1)
-		}
+	r.proposals.addRelayed(command{bytes: b, steps: steps, since: r.now.Mono, awaitedBy: paxos.Only(a.from.member)})
+}
+
+// proposeEach is proposeArrival for the entries of a request, one by one.
+func (r *Replica) proposeEach(a arrival, entries [][]byte, last bool) {
+	for i, entry := range entries {
+		a.Command = entry
+		r.proposeEntry(&a, last && i == len(entries)-1)
+		a.Kind = paxos.RequestNext
 	}
 }
 
-// mustUnpack reports whether the dispatcher may put an attempt between the commands of a frame, or replaces one of them.
-func (in *intake) mustUnpack(from *stream, p *origin.Pipeline) bool {
+// mustUnpack reports whether the dispatcher may put an attempt between the steps of a run, or replaces one of them.
+func (in *intake) mustUnpack(from *stream, b origin.Bundle) bool {
 	d := in.dispatcher
 	if d == nil {
 		return false
@@ -300,27 +300,24 @@ func (in *intake) mustUnpack(from *stream, p *origin.Pipeline) bool {
 	if from.member == in.self {
 		return false
 	}
-	for _, body := range p.All() {
-		if replacement, refusal := d.Screen(body); replacement != nil || refusal != nil {
+	for entry := range b.Entries() {
+		if replacement, refusal := d.Screen(entry); replacement != nil || refusal != nil {
 			return true
 		}
 	}
 	return false
 }
 
-// screen lets the dispatcher replace the command of an arrival. A refusal goes through the log
+// screen returns the entry that the dispatcher wants in the place of a member's. A refusal goes through the log
 // too, because an earlier leader may have proposed the command itself.
-func screen(d Dispatcher, a *arrival, h origin.Head, body []byte) (origin.Head, []byte) {
-	switch replacement, refusal := d.Screen(body); {
+func screen(d Dispatcher, entry []byte) []byte {
+	switch replacement, refusal := d.Screen(entry); {
 	case refusal != nil:
-		h.Kind, body = origin.Refusal, refusal
+		return origin.Refuse(entry, refusal, false)
 	case replacement != nil:
-		body = replacement
-	default:
-		return h, body
+		return origin.Replace(entry, replacement)
 	}
-	a.Command = h.Append(nil, body)
-	return h, body
+	return entry
 }
 
 // UploadScreen is a [Dispatcher] that may refuse commands in pieces, which it cannot read.

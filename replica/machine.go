@@ -215,12 +215,14 @@ type machine struct {
 	pausing     Pausing
 	prefetcher  Prefetcher
 	riding      riding
+	running     Running
 	sampling    Sampling
 	stalling    Stalling
 	tracer      CommandTracer
 	uncapped    Uncapped
 	undoable    Undoable
 	values      cold.Machine
+	yielding    yielding
 }
 
 func resolve(s StateMachine) machine {
@@ -240,11 +242,13 @@ func resolve(s StateMachine) machine {
 	m.pausing, _ = s.(Pausing)
 	m.prefetcher, _ = s.(Prefetcher)
 	m.riding, _ = s.(riding)
+	m.running, _ = s.(Running)
 	m.sampling, _ = s.(Sampling)
 	m.stalling, _ = s.(Stalling)
 	m.tracer, _ = s.(CommandTracer)
 	m.uncapped, _ = s.(Uncapped)
 	m.undoable, _ = s.(Undoable)
+	m.yielding, _ = s.(yielding)
 	if v, ok := s.(spilling); ok {
 		m.values = v.Values()
 	}

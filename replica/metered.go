@@ -12,7 +12,7 @@ const leastMetered = 10_000
 
 // reportWork passes the work of an expensive command to its token.
 func reportWork(t Token, work int64) {
-	if m, ok := t.(metered); ok {
+	if m, ok := driverToken(t).(metered); ok {
 		m.Worked(work)
 	}
 }

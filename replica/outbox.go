@@ -42,7 +42,18 @@ func (o *outbox) reply(t Token, outcome Outcome, data []byte) {
 	switch t.(type) {
 	case relayed, readIndexRequest:
 	default:
-		o.Replies = append(o.Replies, Reply{Token: t, Outcome: outcome, Data: data})
+		o.answer(Reply{Token: t, Outcome: outcome, Data: data})
+	}
+}
+
+// answer adds a reply. The steps of a run share one.
+func (o *outbox) answer(r Reply) {
+	done := true
+	if step, ok := r.Token.(*Step); ok {
+		r, done = step.finish(r)
+	}
+	if done {
+		o.Replies = append(o.Replies, r)
 	}
 }
 
@@ -92,21 +103,20 @@ func (a *arena) roomFor(allow *Allowance) *[]byte {
 	return (*[]byte)(a)
 }
 
-// replyBuffer is a token with reused memory for the reply to its command, as [Allowance.Room] is for queries.
-type replyBuffer interface {
-	// BufferReply returns a copy of the reply, or nil if it does not fit.
-	BufferReply(reply []byte) []byte
-}
-
 // leastMoved is the length from which a reply costs more as garbage in the arena than as a copy.
 const leastMoved = 16
 
-// moveReply copies a reply into the memory of its token, if that has enough.
+// moveReply copies the reply to a step into the memory of its run, if that has enough.
 func moveReply(t Token, reply []byte) (_ []byte, moved bool) {
-	if b, ok := t.(replyBuffer); ok {
-		if copied := b.BufferReply(reply); copied != nil {
-			return copied, true
-		}
+	step, ok := t.(*Step)
+	if !ok {
+		return reply, false
 	}
-	return reply, false
+	room := &step.run.Allow.Room
+	if cap(*room)-len(*room) < len(reply) {
+		return reply, false
+	}
+	start := len(*room)
+	*room = append(*room, reply...)
+	return (*room)[start:len(*room):len(*room)], true
 }

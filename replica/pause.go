@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"diskv/internal/coroutine"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 
@@ -94,9 +95,10 @@ func (r *Replica) Paused() bool { return r.exec.paused || r.exec.vacant }
 func (r *Replica) Running() Token {
 	x := &r.exec
 	if r.runner.asking != nil || !x.open || x.next >= len(x.batch.Commands) {
-		return r.runner.asking
+		return driverToken(r.runner.asking)
 	}
-	return r.tokenOf(x.batch.Commands[x.next], r.proposals.waiting[x.slot])
+	h, _, _ := origin.Cut(x.batch.Commands[x.next])
+	return driverToken(r.tokenOf(h, r.proposals.waiting[x.slot]))
 }
 
 // RunsLong reports whether the paused command has lasted for about 100 ms.

@@ -36,19 +36,21 @@ type command struct {
 	follows   bool          // belongs into the slot of the command before it
 	evicts    bool          // see ProposeEviction
 	awaitedBy paxos.Members // whose clients wait for the slot
-
-	// Zero unless bytes is an [origin.Pipeline].
-	further int // commands after the first one
-	saved   int // bytes that heads of their own would add
+	steps     int           // 0 unless bytes is an [origin.Bundle]
 }
 
-// size returns the bytes with which a command counts against all limits. A frame counts like its single commands.
-func (c *command) size() int { return len(c.bytes) + c.saved }
+// appendEntries appends the commands that a machine gets for c.
+func (c *command) appendEntries(dst [][]byte) [][]byte {
+	if c.steps == 0 {
+		return append(dst, c.bytes)
+	}
+	return slices.AppendSeq(dst, origin.Bundle(c.bytes).Entries())
+}
 
 // countCommands returns the number of commands that a machine gets for a part of the queue.
 func countCommands(list []command) (n int) {
 	for i := range list {
-		n += 1 + list[i].further
+		n += max(list[i].steps, 1)
 	}
 	return n
 }
@@ -119,7 +121,7 @@ func (p *proposals) add(c command) {
 		return
 	}
 	p.queue = append(p.queue, c)
-	p.bytes += c.size()
+	p.bytes += len(c.bytes)
 }
 
 // addRelayed queues a command of an origin. Its window has limited it already.
@@ -133,7 +135,7 @@ func (p *proposals) addRelayed(c command) {
 func (p *proposals) nextBatch(limit int) (commands, size int) {
 	sum := 0
 	for i, c := range p.queue {
-		sum += c.size()
+		sum += len(c.bytes)
 		if sum > limit && commands > 0 {
 			break
 		}
@@ -200,11 +202,11 @@ func (r *Replica) proposeQueue() {
 			}
 			pipelines = countPipelines(p.queue[:n])
 		}
-		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), slices.Grow(p.spare, n)[:n]
+		tokens, cmds := make([]Token, 0, countCommands(p.queue[:n])), p.spare
 		var awaitedBy paxos.Members
-		for i, c := range p.queue[:n] {
-			cmds[i] = c.bytes
-			for range 1 + c.further {
+		for _, c := range p.queue[:n] {
+			cmds = c.appendEntries(cmds)
+			for range max(c.steps, 1) {
 				tokens = append(tokens, c.token)
 			}
 			awaitedBy |= c.awaitedBy
@@ -250,13 +252,7 @@ func (r *Replica) nextBatch(cmds [][]byte) Batch {
 	return Batch{
 		Origin: r.core.Promised(), Time: r.time(), WallOffset: r.clock.NextOffset(logclock.Reading(r.now)),
 		MemoryLimit: r.memory.nextBatchLimit(r.Members()), WorkingMemory: r.workingMemory(), Commands: cmds,
-		framed: r.machine.numbering != nil && slices.ContainsFunc(cmds, isPipeline),
 	}
-}
-
-func isPipeline(frame []byte) bool {
-	_, ok := origin.ReadPipeline(frame)
-	return ok
 }
 
 // chosen refuses the commands that this replica had proposed in a slot, if
@@ -284,7 +280,7 @@ func (r *Replica) answerCommand(s paxos.Slot, p *proposal, i int, reply []byte) 
 		r.sendReadIndex(t, s)
 		return false
 	}
-	r.out.Replies = append(r.out.Replies, Reply{Token: token, Outcome: Done, Data: reply, Slot: s})
+	r.out.answer(Reply{Token: token, Outcome: Done, Data: reply, Slot: s})
 	return true
 }
 
@@ -310,7 +306,7 @@ func (p *proposals) stepDown() {
 func (p *proposals) refuse(n int) {
 	for _, c := range p.queue[:n] {
 		p.out.reply(c.token, NotLeader, nil)
-		p.bytes -= c.size()
+		p.bytes -= len(c.bytes)
 	}
 	p.queue = reuse.DropFirst(p.queue, n)
 }

@@ -278,7 +278,7 @@ func (r *Replica) runQuery(q *query) obstacle {
 func (r *Replica) askMachine(dst []byte, q *query) (reply []byte, long LongRead, ok bool) {
 	r.reads.cold.beginRun(q.allow)
 	if tracer := r.machine.tracer; tracer != nil {
-		tracer.Executing(q.token)
+		tracer.Executing(driverToken(q.token))
 	}
 	r.runner.asking = q.token
 	reply, long, ok = r.queryMachine(dst, q)

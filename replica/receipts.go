@@ -17,13 +17,15 @@ import (
 // slots. A snapshot has the effects of these slots, but not the replies. So a member
 // that catches up by a snapshot asks the others for receipts.
 type receipts struct {
-	runs    []originRun // the newest last
-	replies []byte      // of the batch that is being applied, each with its length
+	ranges  []originRange // the newest last
+	replies []byte        // of the batch that is being applied, each with its length
 	askAt   time.Duration
+
+	inNumberedRun bool // the last run has an origin
 }
 
-// originRun is a range of applied slots in which all batches have the same origin.
-type originRun struct {
+// originRange is a range of applied slots in which all batches have the same origin.
+type originRange struct {
 	origin      paxos.Ballot
 	first, last paxos.Slot
 	replies     [][]byte // of the last slots of the range
@@ -31,37 +33,40 @@ type originRun struct {
 }
 
 const (
-	maxOriginRuns = 8
-	// maxRunBytes limits the replies of a run, with receiptOverhead for each slot.
-	maxRunBytes     = 1 << 20
+	maxOriginRanges = 8
+	// maxRangeBytes limits the replies of a range, with receiptOverhead for each slot.
+	maxRangeBytes   = 1 << 20
 	receiptOverhead = 128
 	// receiptInterval is the time between two requests for the same receipt.
 	receiptInterval = 100 * time.Millisecond
 )
 
 // noteReply adds a reply to the receipt of the present slot. It stops beyond
-// maxRunBytes, because noteSlot drops such a receipt.
-func (rc *receipts) noteReply(command, reply []byte) {
-	if h, _, ok := origin.Cut(command); ok && h.Kind.Numbered() {
+// maxRangeBytes, because noteSlot drops such a receipt.
+func (rc *receipts) noteReply(h origin.Head, reply []byte) {
+	if h.Step.IsFirst() {
+		rc.inNumberedRun = h.Origin != 0
+	}
+	if h.Step != 0 && rc.inNumberedRun || h.Origin != 0 && h.Kind.Numbered() {
 		reply = nil // the table of origins keeps it, and no leader waits for it
 	}
-	if room := maxRunBytes - len(rc.replies); room > 0 {
+	if room := maxRangeBytes - len(rc.replies); room > 0 {
 		rc.replies = wire.AppendBytes(rc.replies, reply[:min(len(reply), room)])
 	}
 }
 
 // noteSlot completes the receipt of a slot. origin is zero unless the slot has a batch.
 func (rc *receipts) noteSlot(s paxos.Slot, origin paxos.Ballot) {
-	if n := len(rc.runs); n == 0 || rc.runs[n-1].last+1 != s || origin.Valid() && origin != rc.runs[n-1].origin {
-		rc.runs = append(slices.Delete(rc.runs, 0, max(n+1-maxOriginRuns, 0)), originRun{origin: origin, first: s})
+	if n := len(rc.ranges); n == 0 || rc.ranges[n-1].last+1 != s || origin.Valid() && origin != rc.ranges[n-1].origin {
+		rc.ranges = append(slices.Delete(rc.ranges, 0, max(n+1-maxOriginRanges, 0)), originRange{origin: origin, first: s})
 	}
-	run := &rc.runs[len(rc.runs)-1]
-	run.last, run.replies = s, append(run.replies, bytes.Clone(rc.replies))
-	run.bytes += receiptOverhead + len(rc.replies)
-	for run.bytes > maxRunBytes {
-		run.bytes -= receiptOverhead + len(run.replies[0])
-		run.replies[0] = nil
-		run.replies = run.replies[1:]
+	span := &rc.ranges[len(rc.ranges)-1]
+	span.last, span.replies = s, append(span.replies, bytes.Clone(rc.replies))
+	span.bytes += receiptOverhead + len(rc.replies)
+	for span.bytes > maxRangeBytes {
+		span.bytes -= receiptOverhead + len(span.replies[0])
+		span.replies[0] = nil
+		span.replies = span.replies[1:]
 	}
 	rc.replies = rc.replies[:0]
 }
@@ -82,13 +87,13 @@ func (r *Replica) tickReceipts() {
 
 // onReceiptRequest answers if this replica knows the outcome.
 func (r *Replica) onReceiptRequest(from paxos.ReplicaID, m paxos.ReceiptRequest) {
-	for _, run := range r.receipts.runs {
-		switch i := len(run.replies) - 1 - int(run.last-m.Slot); {
-		case m.Slot < run.first || m.Slot > run.last:
-		case run.origin != m.Origin:
+	for _, span := range r.receipts.ranges {
+		switch i := len(span.replies) - 1 - int(span.last-m.Slot); {
+		case m.Slot < span.first || m.Slot > span.last:
+		case span.origin != m.Origin:
 			r.out.send(from, paxos.Receipt{Slot: m.Slot, Origin: m.Origin})
 		case i >= 0 && !r.StateDiffers():
-			r.out.send(from, paxos.Receipt{Slot: m.Slot, Origin: m.Origin, Replies: run.replies[i]})
+			r.out.send(from, paxos.Receipt{Slot: m.Slot, Origin: m.Origin, Replies: span.replies[i]})
 		}
 	}
 }
@@ -105,7 +110,7 @@ func (r *Replica) onReceipt(m paxos.Receipt) {
 	}
 	replies := wire.NewReader(m.Replies)
 	for i := range p.tokens {
-		if reply := replies.Bytes(maxRunBytes); replies.Err() == nil {
+		if reply := replies.Bytes(maxRangeBytes); replies.Err() == nil {
 			r.answerFromReceipt(m.Slot, p, i, reply)
 		}
 	}

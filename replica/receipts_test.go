@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 
@@ -46,13 +47,13 @@ func TestDeposedLeaderLearnsOutcomesAfterASnapshot(t *testing.T) {
 func TestReceiptsAreBounded(t *testing.T) {
 	var rc receipts
 	for s := range paxos.Slot(100) {
-		rc.noteReply(nil, make([]byte, maxRunBytes/3))
+		rc.noteReply(origin.Head{}, make([]byte, maxRangeBytes/3))
 		rc.noteSlot(s, paxos.Ballot{Round: 1 + uint64(s)/5})
 	}
-	require.Len(t, rc.runs, maxOriginRuns)
-	run := &rc.runs[maxOriginRuns-1]
+	require.Len(t, rc.ranges, maxOriginRanges)
+	run := &rc.ranges[maxOriginRanges-1]
 	require.Len(t, run.replies, 2)
-	rc.noteReply(nil, make([]byte, 2*maxRunBytes))
+	rc.noteReply(origin.Head{}, make([]byte, 2*maxRangeBytes))
 	rc.noteSlot(100, run.origin)
 	require.Empty(t, run.replies, "a part of a reply is no receipt")
 }

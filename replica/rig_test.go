@@ -222,7 +222,7 @@ func (m *member) carryOut() {
 		require.Equal(m.rig.t, last.sync, out.Sync)
 		last.after = append(last.after, out.AfterSync...)
 	}
-	for _, reply := range out.Replies {
+	for _, reply := range splitRuns(out.Replies) {
 		_, twice := m.replies[reply.Token]
 		require.False(m.rig.t, twice, "%v answered twice", reply.Token)
 		m.replies[reply.Token] = reply

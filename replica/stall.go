@@ -19,7 +19,7 @@ func (r *Replica) applyStalled(s paxos.Slot, command []byte, own *proposal) {
 	r.machine.Apply(nil, command)
 	r.exec.left -= workCall
 	r.digests.addReply(nil)
-	r.receipts.noteReply(command, nil)
+	r.receipts.noteReply(origin.Head{}, nil)
 	if r.machine.stalled() != 0 {
 		leads := r.leading && r.exec.batch.Origin == r.core.Promised()
 		if own == nil && leads {
@@ -42,7 +42,7 @@ func (p *proposals) skip(now time.Duration, own *proposal, bytes []byte, leads b
 		p.out.reply(t, NotLeader, nil)
 		return
 	}
-	bytes = slices.Clone(bytes) // the next batch overwrites a command from a frame
+	bytes = slices.Clone(bytes) // the next batch overwrites a command from a frame of release 0.7
 	p.skipped = append(p.skipped, command{token: t, bytes: bytes, since: now, follows: own.skips, awaitedBy: ^paxos.Members(0)})
 	p.bytes += len(bytes)
 	own.skips = true

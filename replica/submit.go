@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"slices"
 	"time"
 
 	"diskv/internal/redis/verdict"
@@ -35,72 +34,70 @@ func (r *Replica) Numbers() bool {
 // executes it once, whichever members lead meanwhile. The caller must not change the command
 // before its reply.
 func (r *Replica) Submit(t Token, cmd []byte) {
+	r.admitSubmitted(len(cmd))
+	r.submitAlone(sender.Command{Token: t, Bytes: cmd})
+}
+
+// admitSubmitted decides on the pipeline that begins with a command of this size.
+func (r *Replica) admitSubmitted(size int) {
 	switch queued := r.sender.Bytes(); {
 	case r.values.groupDown:
 		r.refusal = NoLeader
 	case !r.Serves():
 		r.refusal = NotLeader
-	case queued > 0 && queued+len(cmd) > r.opts.MaxQueueBytes && !r.Splits(len(cmd)):
+	case queued > 0 && queued+size > r.opts.MaxQueueBytes && !r.Splits(size):
 		r.refusal = Overloaded
 	default:
 		r.refusal = 0
 	}
-	r.submit(sender.Command{Token: t, Bytes: cmd})
-}
-
-// SubmitNext continues a pipeline directly after Submit or SubmitNext; see [Replica.ProposeNext].
-func (r *Replica) SubmitNext(t Token, cmd []byte) {
-	r.submit(sender.Command{Token: t, Bytes: cmd, Follows: true})
 }
 
 // SubmitForGood is like Submit for a command that must not get lost. If the group
 // [Replica.Numbers] its commands, this one waits for a leader without a limit.
 func (r *Replica) SubmitForGood(t Token, cmd []byte) {
 	r.refusal = 0
-	r.submit(sender.Command{Token: t, Bytes: cmd, ForGood: true})
+	r.submitAlone(sender.Command{Token: t, Bytes: cmd, ForGood: true})
 }
 
 // Splits reports whether [Replica.Submit] sends a command of this length in pieces. Later
 // pipelines may then overtake the command, and the caller must bound the memory of such commands.
-// A pipeline should have at most one.
 func (r *Replica) Splits(length int) bool {
 	return length > WindowPieces*r.opts.PieceBytes && r.levels.group >= release.Floor && r.machine.numbering != nil
 }
 
-func (r *Replica) submit(c sender.Command) {
-	c.Since = r.now.Mono
-	switch gathers := r.sender.Gathers(c.Follows); {
-	case r.refusal != 0:
-		r.out.reply(c.Token, r.refusal, nil)
-	case gathers || r.Splits(len(c.Bytes)):
-		r.submitLarge(c, gathers)
-	case !r.Numbers():
-		r.intake.add(arrival{Request: c.Request(), token: c.Token})
-	default:
-		r.sender.Add(c)
+// submitAlone takes a command of any length.
+func (r *Replica) submitAlone(c sender.Command) {
+	if r.Splits(len(c.Bytes)) {
+		r.submitLarge(c)
+	} else {
+		r.submit(c)
 	}
 }
 
-// submitLarge takes a large command, or a later one of its pipeline. The earlier ones go with it.
-func (r *Replica) submitLarge(c sender.Command, gathers bool) {
-	if most := r.workingMemory(); most > sizing.MinWorking && int64(len(c.Bytes)) > most {
+// submit takes a command that goes through the log at once.
+func (r *Replica) submit(c sender.Command) {
+	c.Since = r.now.Mono
+	switch {
+	case r.refusal != 0:
+		r.out.reply(c.Token, r.refusal, nil)
+	case r.Numbers():
+		r.sender.Add(c)
+	default:
+		r.intake.add(arrival{Request: c.Request(), token: c.Token})
+	}
+}
+
+// submitLarge takes a command that goes in pieces.
+func (r *Replica) submitLarge(c sender.Command) {
+	c.Since = r.now.Mono
+	switch most := r.workingMemory(); {
+	case r.refusal != 0:
+		r.out.reply(c.Token, r.refusal, nil)
+	case most > sizing.MinWorking && int64(len(c.Bytes)) > most:
 		r.out.reply(c.Token, Done, []byte(replyTooLarge))
-		r.refusal = Overloaded // for the rest of the pipeline
-		return
+	default:
+		r.sender.AddLarge(c)
 	}
-	if !gathers {
-		var earlier []sender.Command
-		for first := c; first.Follows; earlier = append(earlier, first) {
-			if r.Numbers() {
-				first = r.sender.TakeBack()
-			} else {
-				first = r.intake.takeBack(r.now.Mono)
-			}
-		}
-		slices.Reverse(earlier)
-		r.sender.BeginUpload(earlier)
-	}
-	r.sender.Gather(c)
 }
 
 // Wait is a blocking command of this member's client. It waits at the leader, which attempts
@@ -192,5 +189,5 @@ var senderOutcomes = [...]Outcome{
 
 // Answer implements [sender.Clients].
 func (o *outbox) Answer(token any, r sender.Result) {
-	o.Replies = append(o.Replies, Reply{Token: token, Outcome: senderOutcomes[r.Outcome], Data: r.Reply, Slot: r.Slot})
+	o.answer(Reply{Token: token, Outcome: senderOutcomes[r.Outcome], Data: r.Reply, Slot: r.Slot})
 }

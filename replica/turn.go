@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 )
 
@@ -115,7 +116,7 @@ func (r *Replica) applyAll() error {
 // apply begins or continues the next entry, until it or the turn ends.
 func (r *Replica) apply(e paxos.Entry) error {
 	x := &r.exec
-	tracer, prefetcher, stalling := r.machine.tracer, r.machine.prefetcher, r.machine.stalling
+	tracer, prefetcher := r.machine.tracer, r.machine.prefetcher
 	traced := tracer != nil && tracer.Executing(nil)
 	if !x.open {
 		if err := r.beginEntry(e); err != nil || r.runner.dropped {
@@ -125,27 +126,27 @@ func (r *Replica) apply(e paxos.Entry) error {
 	x.slot = e.Slot
 	commands, own := x.batch.Commands, r.proposals.waiting[e.Slot]
 	for ; x.next < len(commands); x.next++ {
+		command := commands[x.next]
+		if r.machine.stalled() != 0 { // no turn ends here, so the leader gets back whole runs
+			r.applyStalled(e.Slot, command, own)
+			continue
+		}
 		if x.left <= 0 {
 			return nil
 		}
 		if rest := commands[x.next:]; prefetcher != nil && x.next%prefetched == 0 && len(rest) > 1 {
 			prefetcher.Prefetch(rest[:min(prefetched, len(rest))])
 		}
-		stalled := stalling != nil && stalling.Stalled() != 0
-		if c := carrierOf(commands[x.next], own.tokenAt(x.next), &r.sender, &r.machine); c != nil && !stalled {
-			done := runRiders(c, &r.machine, &r.runner, &r.arena)
-			if !done {
+		h, _, _ := origin.Cut(command)
+		if step := r.stepAtItsPlace(h, own); step != nil {
+			if done := runRiders(step, command, &r.machine, &r.runner, &r.arena); !done {
 				return nil
 			}
 		}
 		if traced {
-			tracer.Executing(r.tokenOf(commands[x.next], own))
+			tracer.Executing(driverToken(r.tokenOf(h, own)))
 		}
-		if stalled {
-			r.applyStalled(e.Slot, commands[x.next], own)
-		} else {
-			r.applyCommand(e.Slot, commands[x.next], own)
-		}
+		r.applyCommand(e.Slot, h, command, own)
 		if r.runner.dropped {
 			return nil
 		}
@@ -158,11 +159,21 @@ func (r *Replica) apply(e paxos.Entry) error {
 }
 
 // tokenOf returns the token of the next command, or nil if no client of this member awaits it.
-func (r *Replica) tokenOf(command []byte, own *proposal) Token {
+func (r *Replica) tokenOf(h origin.Head, own *proposal) Token {
 	if t := own.tokenAt(r.exec.next); t != nil {
 		return t
 	}
-	return r.sender.TokenOf(command)
+	return r.sender.TokenOf(h)
+}
+
+// stepAtItsPlace returns the step of this member's run that the machine takes next, or nil.
+func (r *Replica) stepAtItsPlace(h origin.Head, own *proposal) *Step {
+	t := own.tokenAt(r.exec.next)
+	if t == nil && r.sender.HasCommands() {
+		t = r.sender.TokenAtItsPlace(h, r.machine.origins())
+	}
+	step, _ := t.(*Step)
+	return step
 }
 
 // beginEntry prepares the machine for the commands of an entry.
@@ -203,7 +214,7 @@ func (r *Replica) beginEntry(e paxos.Entry) (err error) {
 
 // applyCommand executes a command. own is the proposal that waits for the reply,
 // or nil.
-func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
+func (r *Replica) applyCommand(s paxos.Slot, h origin.Head, command []byte, own *proposal) {
 	r.arena.reserve()
 	start, before := len(r.arena), r.machine.Work()
 	r.arena = r.machine.Apply(r.arena, command)
@@ -217,20 +228,20 @@ func (r *Replica) applyCommand(s paxos.Slot, command []byte, own *proposal) {
 	work := r.machine.Work() - before
 	r.snapshots.work += r.exec.charge(work)
 	if work >= leastMetered {
-		reportWork(r.tokenOf(command, own), work)
+		reportWork(r.tokenOf(h, own), work)
 	}
 	reply := r.arena[start:len(r.arena):len(r.arena)]
 	r.digests.addReply(reply)
-	r.receipts.noteReply(command, reply)
+	r.receipts.noteReply(h, reply)
 	moved := false
 	if len(reply) >= leastMoved {
-		reply, moved = moveReply(r.tokenOf(command, own), reply)
+		reply, moved = moveReply(r.tokenOf(h, own), reply)
 	}
 	proposed := false
 	if own != nil {
 		proposed = r.answerCommand(s, own, r.exec.next, reply)
 	}
-	submitted := r.sender.Applied(r.now.Mono, s, command, reply)
+	submitted := r.sender.Applied(r.now.Mono, s, h, reply)
 	if moved || !proposed && !submitted {
 		r.arena = r.arena[:start]
 	}

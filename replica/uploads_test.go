@@ -20,6 +20,7 @@ import (
 type originMachine struct {
 	*testMachine
 	table origin.Table
+	run   origin.Run
 }
 
 func withOrigins(m *testMachine) *originMachine {
@@ -37,11 +38,20 @@ func originKey(i int) string { return fmt.Sprint("origin:", i) }
 func (m *originMachine) Origins() *origin.Table { return &m.table }
 
 func (m *originMachine) Apply(dst, command []byte) []byte {
-	if h, body, ok := origin.Cut(command); ok {
+	h, body, headed := origin.Cut(command)
+	if h.Step.IsFirst() {
+		m.run.Begin(&m.table, h, origin.TermsOf(command))
+	}
+	switch {
+	case h.Step != 0:
+		return m.run.Apply(dst, m.slot, h, body, m.testMachine.Apply)
+	case headed:
 		return m.table.Apply(dst, m.slot, h, body, m.testMachine.Apply)
 	}
 	return m.testMachine.Apply(dst, command)
 }
+
+func (m *originMachine) Marked(command []byte, _ *origin.Terms, _ bool) []byte { return command }
 
 func (m *originMachine) Image() Image {
 	image, n := m.testMachine.Image().(testImage), 0
@@ -78,15 +88,13 @@ func uploading(t *testing.T, size int, opts Options) *rig {
 	return g
 }
 
-// submit passes a pipeline to m. The token of each command is its key.
+// submit passes a run to m. The token of each command is its key.
 func (m *member) submit(commands ...string) {
-	for i, c := range commands {
-		if key := strings.Fields(c)[1]; i == 0 {
-			m.r.Submit(key, []byte(c))
-		} else {
-			m.r.SubmitNext(key, []byte(c))
-		}
+	run := &Run{Allow: new(Allowance)}
+	for _, c := range commands {
+		run.Steps = append(run.Steps, Step{Token: strings.Fields(c)[1], Command: []byte(c)})
 	}
+	m.r.SubmitRun(run, run)
 	m.carryOut()
 }
 
@@ -136,14 +144,14 @@ func TestSmallCommandsPassBetweenPieces(t *testing.T) {
 		"follower": func() *member { return uploading(t, 3, Options{}).followers()[0] },
 	} {
 		m := sender()
-		m.submit("set before 1", "set large "+largeValue, "set after 2")
+		m.submit("set large " + largeValue)
 		m.rig.until(func() bool { return m.unfinished() > 0 })
 		m.submit("set small 3")
 		m.rig.run(time.Second)
-		for key, position := range map[string]string{"small": "1", "before": "2", "large": "3", "after": "4"} {
+		for key, position := range map[string]string{"small": "1", "large": "2"} {
 			require.Equal(t, position, string(m.replies[key].Data), "%s at the %s", key, name)
 		}
-		m.rig.requireExecutions(largeValue, 4)
+		m.rig.requireExecutions(largeValue, 2)
 		for _, rec := range m.log {
 			require.Less(t, len(rec.Payload), len(largeValue)/2, name)
 		}
@@ -208,23 +216,17 @@ func TestASenderRepeatsAnUploadThatTheLeaderHasDropped(t *testing.T) {
 	g.requireExecutions(largeValue, 1)
 }
 
-// A refusal tells the client that no command of its pipeline has run.
-func TestARepeatedUploadIsNotRefusedAfterItsPipelineHasRun(t *testing.T) {
+func TestALargeCommandGoesAlone(t *testing.T) {
 	g := uploading(t, 3, Options{})
 	sender := g.followers()[0]
-	sender.submit("set before 1", "set large "+largeValue)
-	g.until(func() bool { return sender.unfinished() >= 400 })
-	g.filter = func(e paxos.Envelope) bool {
-		_, requests := e.Message.(paxos.Requests)
-		return !requests
-	}
-	g.run(DefaultRequestTimeout * 3 / 2)
-	g.filter = func(paxos.Envelope) bool { return sender.outcome("before") == 0 }
+	sender.submit("set before 1", "set large "+largeValue, "set behind 1")
 	g.run(time.Second)
-	require.Equal(t, Done, sender.outcome("before"))
-	g.run(3 * DefaultRequestTimeout)
-	require.Equal(t, Done, sender.outcome("large"))
-	require.Equal(t, origin.Incomplete, string(sender.replies["large"].Data))
+	require.Equal(t, []Outcome{Done, Deferred, Deferred}, []Outcome{sender.outcome("before"), sender.outcome("large"), sender.outcome("behind")})
+	clear(sender.replies)
+	sender.submit("set large "+largeValue, "set behind 1")
+	g.run(time.Second)
+	require.Equal(t, []Outcome{Done, Deferred}, []Outcome{sender.outcome("large"), sender.outcome("behind")})
+	g.requireExecutions(largeValue, 2)
 }
 
 func TestASenderWithoutALeaderGivesUp(t *testing.T) {

@@ -57,23 +57,19 @@ func (v *values) admitBatch(p *proposals, limit int) (commands, size int) {
 	return 0, 0
 }
 
-// unpack replaces the frames of pipelines in the queue by their commands, each of which the gate may refuse alone.
+// unpack replaces the bundles in the queue by their steps, each of which the gate may refuse alone.
 func (p *proposals) unpack() {
-	if !slices.ContainsFunc(p.queue, func(c command) bool { return c.further > 0 }) {
+	if !slices.ContainsFunc(p.queue, func(c command) bool { return c.steps > 0 }) {
 		return
 	}
 	single := make([]command, 0, countCommands(p.queue))
 	for _, c := range p.queue {
-		frame, framed := origin.ReadPipeline(c.bytes)
-		if !framed {
+		entries := c.appendEntries(nil)
+		p.bytes -= len(c.bytes)
+		c.steps = 0
+		for _, c.bytes = range entries {
 			single = append(single, c)
-			continue
-		}
-		c.further = 0
-		c.saved = 0
-		for _, bytes := range frame.Unpack(nil, make([]byte, frame.UnpackedBytes())) {
-			c.bytes = bytes
-			single = append(single, c)
+			p.bytes += len(c.bytes)
 			c.follows = true
 		}
 	}
@@ -146,13 +142,12 @@ func (g *gate) lostAmong(needs []*cold.Fetch) error {
 }
 
 // answerQueued gives a command of the queue a reply in place of its execution. That of a numbered command goes through the log,
-// because an earlier leader may have proposed the command itself.
+// because an earlier leader may have proposed the command itself. That of a step does too, and ends its run.
 func (p *proposals) answerQueued(i int, reply []byte) (removed bool) {
 	c := &p.queue[i]
 	p.bytes -= len(c.bytes)
 	if h, _, headed := origin.Cut(c.bytes); headed && h.Kind == origin.Command {
-		h.Kind = origin.Refusal
-		c.bytes = h.Append(nil, reply)
+		c.bytes = origin.Refuse(c.bytes, reply, true)
 		p.bytes += len(c.bytes)
 		return false
 	}

@@ -493,9 +493,13 @@ func TestLostValue(t *testing.T) {
 		require.Equal(t, "hot", replies[1])
 		require.Equal(t, []string{"a"}, m.r.Status().Values.LostKeys)
 
-		m.submit("set hot new", "add b new", "set a new") // one frame in a group
+		m.submit("set hot new", "add b new", "set a new")
 		g.run(100 * time.Millisecond)
 		require.Contains(t, string(m.replies["b"].Data), `-IOERR not executed: the value of key "b" is damaged`)
+		require.Equal(t, Deferred, m.outcome("a"), "it may depend on the refused command")
+		clear(m.replies)
+		m.submit("set a new")
+		g.run(100 * time.Millisecond)
 		require.Equal(t, []string{"new", "new"}, m.ask("get hot", "get a")())
 		require.Equal(t, Done, m.outcome("a"))
 		require.Zero(t, m.r.proposals.bytes)

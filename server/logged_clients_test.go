@@ -38,9 +38,16 @@ func (l *loggedClients) observe(o *server.Options) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.bytes[e.Slot] = string(e.Value)
+		var run origin.Terms
 		for _, encoded := range batch.Commands {
-			_, body, _ := origin.Cut(encoded)
+			head, body, _ := origin.Cut(encoded)
+			if head.Step.IsFirst() {
+				run = origin.TermsOf(encoded)
+			}
 			if cmd, err := kv.DecodeCommand(body); err == nil {
+				if head.Step != 0 && cmd.Client == nil {
+					cmd.Client = run.Client
+				}
 				l.byWrite[strings.Trim(fmt.Sprintf("%s", cmd.Args), "[]")] = cmd.Client.String()
 			}
 		}

@@ -137,10 +137,17 @@ func words(s string) (args []Text) {
 }
 
 // command describes an encoded command.
-func (d *describer) command(encoded []byte) Command {
-	c := Command{Bytes: len(encoded)}
-	h, encoded, fromOrigin := origin.Cut(encoded)
-	if fromOrigin {
+func (d *describer) command(entry []byte) Command {
+	c := Command{Bytes: len(entry)}
+	h, encoded, _ := origin.Cut(entry)
+	if h.Step.IsFirst() {
+		d.run, d.runClient = h, origin.TermsOf(entry).Client.String()
+	}
+	if h.Step != 0 {
+		h.Origin, h.Number = d.run.Origin, d.run.Number
+		c.Client = d.runClient
+	}
+	if h.Origin != 0 {
 		c.Origin = describeOrigin(h)
 	}
 	word := originWords[h.Kind]
@@ -185,7 +192,7 @@ func (d *describer) command(encoded []byte) Command {
 		return c
 	}
 	d.name(&c, cmd.Args)
-	c.DB, c.Client = cmd.DB, cmd.Client.String()
+	c.DB, c.Client = cmd.DB, cmp.Or(cmd.Client.String(), c.Client)
 	if cmd.User != kv.Member {
 		c.User = cmp.Or(cmd.User, "default")
 	}
@@ -223,8 +230,6 @@ func explainOrigin(h origin.Head, step string) string {
 
 func describeOrigin(h origin.Head) string {
 	switch h.Kind {
-	case origin.Mark:
-		return ""
 	case origin.Register:
 		return fmt.Sprintf("%016x member %d", h.Origin, h.Number)
 	case origin.Attempt:

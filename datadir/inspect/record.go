@@ -3,6 +3,7 @@ package inspect
 import (
 	"time"
 
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/wal"
@@ -117,6 +118,10 @@ type describer struct {
 	reader    kv.ImageReader
 	uploads   uploads
 	lostValue error // the first one of the image
+
+	// Of the last run.
+	run       origin.Head
+	runClient string
 }
 
 // record describes a frame of the log.

@@ -20,3 +20,6 @@ const BoundedLoggedReads = Seventh
 
 // SharedSessions lets the operations of a proxy's round share one session, which keeps all their replies.
 const SharedSessions = Seventh
+
+// Runs lets the writes of a pipeline share one number, one outcome and their terms. They then need no marks of their own.
+const Runs = Eighth

@@ -13,6 +13,7 @@ package dispatch
 import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/state/origin"
 	"diskv/kv"
 	"diskv/replica"
 )
@@ -95,15 +96,16 @@ func (d *Dispatcher) takesAnyWrite() bool {
 func (d *Dispatcher) Waiting() (some, due bool) { return d.Waiters.Waiting() }
 
 // Screen implements [replica.Dispatcher].
-func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
+func (d *Dispatcher) Screen(entry []byte) (replacement, refusal []byte) {
 	if !d.FewReplicas && d.LowDiskError == "" {
 		return nil, nil
 	}
+	head, command, _ := origin.Cut(entry)
 	p, ok := kv.PrepareEncoded(command)
 	if !ok || p.Command.Purpose == kv.ForRefund {
 		return nil, nil
 	}
-	if isLoggedRead(&p) {
+	if isLoggedRead(&p, head) {
 		d.space.passed += int64(p.Command.Size())
 		return nil, nil
 	}
@@ -120,10 +122,10 @@ func (d *Dispatcher) Screen(command []byte) (replacement, refusal []byte) {
 }
 
 // isLoggedRead reports whether a command is a read that a pipeline has in the log. Its refusal would come too late for the
-// deletion behind it. The read of a session gets its count only after its own member has screened it.
-func isLoggedRead(p *kv.Prepared) bool {
+// deletion behind it. The read of a session joins a run only after its own member has screened it.
+func isLoggedRead(p *kv.Prepared, head origin.Head) bool {
 	cmd := &p.Command
-	return !p.Write && (!cmd.Session.IsValid() || cmd.OpensCount || cmd.Counted)
+	return !p.Write && (!cmd.Session.IsValid() || head.Step != 0 || cmd.OpensCount || cmd.Counted)
 }
 
 // refuseForDisk returns the error for a write that must stay out of the log, or "".

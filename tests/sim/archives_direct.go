@@ -81,13 +81,6 @@ func (c *connection) nextPart() (part []*operation) {
 		}
 		part = append(part, op)
 	}
-	if first := slices.IndexFunc(part, func(op *operation) bool { return op.loggedRead }); first >= 0 {
-		part[first].opensCount = true
-		part[first].replyBound = drawReplyBound(c.w.archive.dice)
-		for _, op := range part[first+1:] {
-			op.counted = true
-		}
-	}
 	return part
 }
 
@@ -164,7 +157,7 @@ func (c *connection) settle(part []*operation, replies []replica.Reply) {
 
 func (c *connection) markLoggedRead(q *request, outcome settle.Outcome, size int) {
 	switch {
-	case outcome == settle.SentBack && q.op.opensCount:
+	case outcome == settle.SentBack && q.slot != 0:
 		c.w.mark("members: logged read sent back")
 	case outcome != settle.Executed || size <= kv.MaxSessionReply:
 	case !q.executed:

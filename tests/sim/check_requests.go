@@ -76,7 +76,9 @@ func runs(h origin.Head, reply []byte) bool {
 // headed handles the first application of a command with a head.
 func (c *checker) headed(h origin.Head, reply []byte) {
 	w := c.w
+	c.markStep(h, reply)
 	switch skipped := len(reply) == 0; {
+	case skipped && h.Step.IsLater():
 	case h.Kind == origin.Upload || h.Kind == origin.Piece:
 	case h.Kind == origin.Mark:
 		w.mark("members: slot for the reads of a follower")
@@ -107,7 +109,6 @@ func (c *checker) ballotOf(e paxos.Entry, _ replica.Position, _ release.Level) {
 	}
 	b := must(replica.ReadBatch(e.Value))
 	c.lastBatch = e.Slot
-	c.markFrames(e)
 	if !b.Origin.Less(c.creator) {
 		c.creator = b.Origin
 	} else if len(b.Commands) > 0 {
@@ -152,9 +153,12 @@ func (c *checker) ran(m *machine, q *request, reply []byte, first bool) {
 	i := slices.Index(q.pipe.requests, q)
 	m.checkOrder(op, q.pipe.requests[:i])
 	c.checkCount(q, q.pipe.requests[:i])
+	if sentBack(reply) {
+		m.checkEnd(op)
+	}
 	for k, other := range q.pipe.requests {
 		refused := other.slot == 0 && c.refusals > 0
-		together := other.slot == s || other.slot != 0 && (other.slot <= c.skippedAt || q.pipe.split)
+		together := other.slot == s || other.slot != 0 && other.slot <= c.skippedAt && !q.pipe.isRun
 		if notExecuted(other.outcome) || k < i && !together && !refused || k > i && other.slot != 0 {
 			w.fail("%v is executed in slot %d without the rest of its pipeline in order: %v has slot %d and the outcome %d",
 				op, s, other.op, other.slot, other.outcome)
@@ -228,12 +232,15 @@ func (c *checker) written(q *request, reply []byte) {
 	case q.slot == 0 && (refusedForRoom(reply) || incomplete(reply)):
 		w.markRefusal(reply)
 		return
+	case q.slot == 0 && sentBack(reply) && q != q.pipe.requests[0]:
+		w.mark("members: step behind the prefix of its run")
+		return
 	case q.slot == 0:
 		w.fail("member %d gives a result of %v, which no member has applied", q.at.id, op)
 	case c.droppedAll(q, reply):
 	case op.outcome != string(reply):
 		w.fail("member %d answers %v with %q; in the log it has %q", q.at.id, op, reply, op.outcome)
-	case sentBack(reply) && (op.counted || op.loggedRead):
+	case sentBack(reply):
 	case isError(reply) && !outOfMemory(reply) && !refusedForRoom(reply) && (w.moves == nil || !wrongShard(reply)) && !w.mayOverrun(op, reply):
 		w.fail("member %d answers %v with %q", q.at.id, op, reply)
 	case q.place == 0:

@@ -53,7 +53,8 @@ type machine struct {
 	commands int    // applied in that batch
 	steps    bool   // that batch takes a step of an index
 
-	carrier *request // whose riders have run since the last command
+	carrier   *request // whose riders have run since the last command
+	owesStall bool     // see checkEnd
 
 	work      int64  // see cost
 	limit     int64  // on memory
@@ -83,6 +84,7 @@ func (m *machine) Effects() uint64 {
 		m.node.w.mark("members: empty batch takes a step of an index")
 	}
 	m.open, m.commands, m.deviation = false, 0, 0
+	m.checkStall()
 	if m.store != nil {
 		m.mixFeed()
 	}

@@ -62,12 +62,11 @@ type operation struct {
 	request *request // of a plain client or a worker; nil: of another client
 	adds    []*job   // of a push or a refund
 	wait    *wait    // of a blocking pop or its refund
-	follows bool     // has the mark of a later write in a pipeline
+	follows bool     // is a later write of an ordered run
 	rider   *rider   // nil unless it is one
 
-	opensCount, counted bool   // see group.markCount
-	replyBound          uint32 // of the count that it opens
-	loggedRead          bool   // it only reads, but goes through the log like a write
+	opensCount, counted bool // see group.markCount
+	loggedRead          bool // it only reads, but goes through the log like a write
 
 	clientTag clienttag.Tag // see pipeline.nameClient
 
@@ -177,8 +176,7 @@ const minLimit = 1 << 20
 
 // encode encodes a phase of the operation as a command or a query.
 func (o *operation) encode(phase int) []byte {
-	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Follows: o.follows, OpensCount: o.opensCount, Counted: o.counted, Client: o.clientTag}
-	cmd.ReplyBound = o.replyBound
+	cmd := kv.Command{MaxValue: minLimit + uint32(o.number), Client: o.clientTag}
 	if o.once && !o.phaseReads(phase) {
 		cmd.Session, cmd.Seq, cmd.Owner = o.session, o.seq, o.owner
 	}

@@ -5,7 +5,6 @@ import (
 
 	"diskv/internal/release"
 	"diskv/internal/state/clienttag"
-	"diskv/paxos"
 	"diskv/replica"
 )
 
@@ -26,28 +25,28 @@ func (w *world) pipelineClient(d dice) {
 	})
 }
 
-// nameClient gives the writes of a pipeline their client as diskvd does. In some pipelines it changes, as after CONFIG SET log-clients.
+// nameClient gives a pipeline its client as diskvd does. Some writes have another one, as on the link of a member.
 func (p *pipeline) nameClient(r *replica.Replica) {
+	if r.Level() < release.LoggedClients {
+		return
+	}
+	p.terms.Client = clienttag.New("h:1", "sim")
 	for _, q := range p.requests {
-		if r.Level() >= release.LoggedClients && q.op.number%16 != 0 {
-			q.op.clientTag = clienttag.New("h:1", "sim")
+		if q.op.number%16 == 0 || r.Splits(len(q.op.encode(0))) {
+			q.op.clientTag = clienttag.New("h:2", "sim")
 		}
 	}
 }
 
-// markOrder marks the later writes of a pipeline as diskvd does, which sends a command in pieces alone.
+// markOrder orders a pipeline as diskvd does.
 func (p *pipeline) markOrder(r *replica.Replica) {
-	if !machineOf(r.Machine()).store.Sharded() || r.Level() < release.OrderedPipelines || p.mayNeedPieces(r) {
+	if !machineOf(r.Machine()).store.Sharded() || r.Level() < release.OrderedPipelines {
 		return
 	}
+	p.terms.Ordered = true
 	for _, q := range p.requests[1:] {
 		q.op.follows = true
 	}
-}
-
-// mayNeedPieces reports whether a command of the pipeline goes in pieces, if it gets both marks.
-func (p *pipeline) mayNeedPieces(r *replica.Replica) bool {
-	return slices.ContainsFunc(p.requests, func(q *request) bool { return r.Splits(len(q.op.encode(0)) + 2) })
 }
 
 // checkOrder checks a marked write that a member has applied behind the earlier ones of its pipeline.
@@ -61,19 +60,5 @@ func (m *machine) checkOrder(op *operation, earlier []*request) {
 	}
 	if m.store.Shards().ShardState(op.shard()).Serves() {
 		m.node.w.mark("cluster: pipeline stopped")
-	}
-}
-
-// framedBatch is the first byte of a batch in which the commands of a pipeline share a frame.
-const framedBatch = 3
-
-// markFrames records that the checks of requests have covered such a batch.
-func (c *checker) markFrames(e paxos.Entry) {
-	if e.Value[0] != framedBatch {
-		return
-	}
-	c.w.mark("members: pipeline in one frame")
-	if c.skippedAt == e.Slot {
-		c.w.mark("members: stall in a slot with frames")
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
+	"diskv/internal/state/origin"
 	"diskv/paxos"
 	"diskv/replica"
 )
@@ -31,7 +33,6 @@ type request struct {
 	rank      int64         // among the requests that were executed at the same instant
 	ranAt     time.Duration // time of that execution
 	riders    []*rider
-	nextRider int
 	executed  bool       // by its own process, so not in a snapshot that the process loaded
 	passedBy  *operation // a later write that got its refusal first, which is right only if this one never runs
 
@@ -51,8 +52,10 @@ func (q *request) alive() bool { return q.at.process == q.process }
 // pipeline is a series of writes, or of reads, that a client sends at once.
 type pipeline struct {
 	requests  []*request
-	left      int        // requests without an outcome
-	split     bool       // has a command in pieces
+	left      int // requests without an outcome
+	terms     origin.Terms
+	isRun     bool       // the group had the level for runs at its arrival
+	split     bool       // begins with a command in pieces
 	tentative bool       // of trials; see trials.go
 	refusable bool       // full memory may refuse these; see refusals.go
 	earlier   []*request // writes that were under way at the arrival of such trials
@@ -216,38 +219,54 @@ func (w *group) newRequest(n *node, op *operation) *request {
 func (n *node) write(r *replica.Replica, p *pipeline) {
 	p.nameClient(r)
 	p.markOrder(r)
+	p.split = r.Serves() && r.Splits(len(p.requests[0].op.encode(0)))
 	n.w.markCount(p, r)
-	n.w.addRiders(p)
-	first, next := r.Propose, r.ProposeNext
-	if r.Serves() {
-		first, next = r.Submit, r.SubmitNext
+	if !r.Serves() {
+		n.propose(r, p)
+		return
 	}
+	n.w.addRiders(p)
+	p.isRun = r.Level() >= release.Runs
+	run := newRun(&replica.Allowance{Bytes: 1 << n.w.riderDice.IntN(12)})
+	run.Terms = p.terms
 	for _, q := range p.requests {
-		if r.Serves() && r.Numbers() {
+		if r.Numbers() {
 			n.numbering.submitted++
 			q.numbering, q.place = n.numbering, n.numbering.submitted
 		}
-		command := q.op.encode(0)
-		p.split = p.split || r.Serves() && r.Splits(len(command))
-		first(q, command)
-		first = next
+		for _, rider := range q.riders {
+			run.add(rider, rider.op.encode(0), replica.Rides)
+		}
+		run.add(q, q.op.encode(0), replica.Logged)
+	}
+	r.SubmitRun(run, &run.Run)
+}
+
+// propose passes the writes of a pipeline to a member as if that led.
+func (n *node) propose(r *replica.Replica, p *pipeline) {
+	propose := r.Propose
+	for i, q := range p.requests {
+		propose(q, n.machine().store.Marked(q.op.encode(0), &p.terms, i == 0))
+		propose = r.ProposeNext
 	}
 }
 
 // read passes a pipeline of reads to the replica.
 func (n *node) read(r *replica.Replica, p *pipeline) {
-	read := r.ReadWithin
+	way := replica.AtLeader
 	if r.Serves() {
-		read = r.ReadHere
+		way = replica.Here
 	}
 	allow := &replica.Allowance{Bytes: 1 << 20, Long: len(p.requests) == 1, Local: true, Tentative: p.tentative, Refusals: p.refusable}
 	if p.refusable {
 		n.noteEarlierWrites(p)
 	}
+	run := newRun(allow)
 	for _, q := range p.requests {
 		q.allow = allow
-		read(q, q.op.encode(0), allow)
+		run.add(q, q.op.encode(0), way)
 	}
+	r.ReadRun(run, &run.Run)
 }
 
 // finish handles the outcome of a request.

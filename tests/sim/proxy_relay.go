@@ -185,7 +185,7 @@ func (l *link) serve(r *replica.Replica) {
 	if l.ended || len(l.batch) > 0 {
 		return
 	}
-	submit, counted := r.Submit, false
+	writes := newRun(new(replica.Allowance))
 	for len(l.inbox) > 0 {
 		c := l.inbox[0]
 		alone := c.runsAlone(r)
@@ -206,19 +206,18 @@ func (l *link) serve(r *replica.Replica) {
 		case c.Blocks():
 			l.wait = r.Await(c, c.encode(), c.prefix.Ticket) // its worker has no timeout, and leaves instead
 		case c.Write:
-			counts := c.prefix.Seq != 0 && (!alone || c.OnlyReads())
-			c.Command.OpensCount = counts && !counted
-			c.Command.Counted = counts && counted
-			c.Command.ReplyBound = drawReplyBound(l.s.dice)
-			counted = counted || counts
-			submit(c, c.encode())
-			submit = r.SubmitNext
+			writes.Terms.Counted = writes.Terms.Counted || c.prefix.Seq != 0 && (!alone || c.OnlyReads())
+			writes.add(c, c.encode(), replica.Logged)
 		default:
 			r.ReadHere(c, c.encode(), &replica.Allowance{Bytes: 1 << 20})
 		}
 		if alone || relay.Interrupts(c.result.Data) {
 			break
 		}
+	}
+	if len(writes.Steps) > 0 {
+		writes.Terms.Bound = drawReplyBound(l.s.dice)
+		r.SubmitRun(writes, &writes.Run)
 	}
 	l.finishBatch()
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"diskv/internal/release"
 	"diskv/internal/state/origin"
@@ -23,14 +24,13 @@ import (
 type rider struct {
 	op      *operation
 	carrier *request
-	allow   *replica.Allowance
 	slot    paxos.Slot // in which it has run; 0: none
+	ranAt   time.Duration
 }
 
 // addRiders puts reads between the writes of a pipeline, of the keys on both sides.
 func (w *group) addRiders(p *pipeline) {
 	d := w.riderDice
-	allow := &replica.Allowance{Bytes: 1 << d.IntN(12)}
 	for i := 1; i < len(p.requests); i++ {
 		q := p.requests[i]
 		for _, beside := range p.requests[i-1 : i+1] {
@@ -40,28 +40,17 @@ func (w *group) addRiders(p *pipeline) {
 			op := w.plainRead(beside.op.key)
 			op.work = 0 // a script does not ride
 			op.call, op.ret = w.now, never
-			op.rider = &rider{op: op, carrier: q, allow: allow}
-			q.riders = append(q.riders, op.rider)
+			op.rider = &rider{op: op, carrier: q}
+			read, _ := kv.PrepareEncoded(op.encode(0))
+			if rides, _ := read.MayRide(); rides {
+				q.riders = append(q.riders, op.rider)
+			}
 		}
 	}
 }
 
 func (o *operation) mayHaveRider() bool {
 	return o.modelled() && slices.Contains([]byte{keyRegister, keyCounter, keyList, keyVolatile}, o.key[0])
-}
-
-// NextRider takes the next read before a write. The replica calls it.
-func (q *request) NextRider() (t replica.Token, query []byte, allow *replica.Allowance) {
-	for q.nextRider < len(q.riders) {
-		r := q.riders[q.nextRider]
-		q.nextRider++
-		query = r.op.encode(0)
-		p, _ := kv.PrepareEncoded(query)
-		if rides, _ := p.MayRide(); rides {
-			return r, query, r.allow
-		}
-	}
-	return nil, nil, nil
 }
 
 // Ride answers a rider for the replica.
@@ -71,7 +60,11 @@ func (m keyMachine) Ride(dst, query []byte, onView bool) (reply []byte, long rep
 		w.fail("member %d runs %v where its write cannot follow", m.node.id, r.op)
 	}
 	m.carrier = r.carrier
-	r.slot = paxos.Slot(m.slot)
+	r.slot, r.ranAt = paxos.Slot(m.slot), w.now
+	w.mark("members: read rides")
+	if first := r.carrier.pipe.requests[0]; first.slot != 0 && first.slot < r.slot {
+		w.mark("members: rider behind a stall")
+	}
 	m.cost(query)
 	allowance := 1 << (6 + w.riderDice.IntN(14))
 	if onView {
@@ -84,35 +77,30 @@ func (m keyMachine) Ride(dst, query []byte, onView bool) (reply []byte, long rep
 	return reply, begun
 }
 
-// Rode takes the result of a rider. The replica calls it.
-func (r *rider) Rode(reply []byte, long replica.LongRead) {
+// Finish takes the reply to a rider, unless that is on a view.
+func (r *rider) Finish(reply replica.Reply) {
+	switch n := r.carrier.at; {
+	case reply.Data == nil:
+	case wrongShard(reply.Data):
+		n.w.mark("cluster: rider misses its shard")
+	case isError(reply.Data):
+		n.w.fail("member %d answers %v with %q", n.id, r.op, reply.Data)
+	default:
+		r.op.ret, r.op.reply = r.ranAt, string(reply.Data)
+	}
+}
+
+// RidesOnView takes the long read of a rider. The replica calls it.
+func (r *rider) RidesOnView(long replica.LongRead) {
 	n := r.carrier.at
-	w, began := n.w, n.w.now
-	finish := func(reply []byte) {
-		if wrongShard(reply) {
-			w.mark("cluster: rider misses its shard")
-		} else if isError(reply) {
-			w.fail("member %d answers %v with %q", n.id, r.op, reply)
-		} else {
-			r.op.ret, r.op.reply = began, string(reply)
-		}
-	}
-	w.mark("members: read rides")
-	if first := r.carrier.pipe.requests[0]; first.slot != 0 && first.slot < r.slot {
-		w.mark("members: rider behind a stall")
-	}
-	if long == nil {
-		finish(reply)
-		return
-	}
-	n.later(w.riderDice.between(0, w.soon()), func() {
+	n.later(n.w.riderDice.between(0, n.w.soon()), func() {
 		defer long.Close()
 		var whole []byte
 		for part := range long.Parts {
 			whole = append(whole, part...)
 		}
-		w.mark("members: rider on a view")
-		finish(whole)
+		n.w.mark("members: rider on a view")
+		r.Finish(replica.Reply{Data: whole})
 	})
 }
 
@@ -134,7 +122,7 @@ func (m *machine) checkCarrier(command []byte) {
 // checkRiders checks the riders of a write that has its outcome.
 func (c *checker) checkRiders(q *request, r replica.Reply) {
 	switch {
-	case q.nextRider == len(q.riders), sentBack(r.Data):
+	case !slices.ContainsFunc(q.riders, func(r *rider) bool { return r.slot == 0 }), sentBack(r.Data):
 	case r.Outcome == replica.Done && q.executed:
 		c.w.fail("member %d has executed %v without its riders", q.at.id, q.op)
 	case r.Outcome == replica.Done && q.slot != 0:
@@ -148,21 +136,21 @@ func (r *rider) place() (instant int64, ok bool) {
 	return int64(q.ranAt)*ranks + q.rank - 1, q.slot == r.slot
 }
 
-// markCount lets the store count the replies of some pipelines, as diskvd does if they return values.
+// markCount lets the store count the replies of some pipelines, as diskvd does if they return values or have a logged read.
 func (w *group) markCount(p *pipeline, r *replica.Replica) {
-	if slices.ContainsFunc(p.requests, func(q *request) bool { return q.op.loggedRead }) {
-		return // it has its count
-	}
-	if r.Level() < release.CountedReplies || len(p.requests) == 1 || p.mayNeedPieces(r) || w.riderDice.chance(0.5) {
+	switch {
+	case slices.ContainsFunc(p.requests, func(q *request) bool { return q.op.loggedRead }):
+		p.terms.Bound = drawReplyBound(w.archive.dice)
+	case r.Level() < release.CountedReplies || len(p.requests) == 1 || p.split || w.riderDice.chance(0.5):
 		return
+	case p.requests[0].op.number%4 == 0: // the member is short of memory
+		p.terms.Bound = 8
+	default:
+		p.terms.Bound = 4 << 20
 	}
+	p.terms.Counted = true
 	for i, q := range p.requests {
 		q.op.opensCount, q.op.counted = i == 0, i > 0
-	}
-	first := p.requests[0].op
-	first.replyBound = 4 << 20
-	if first.number%4 == 0 { // the member is short of memory
-		first.replyBound = 8
 	}
 }
 

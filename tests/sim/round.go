@@ -100,6 +100,7 @@ func (n *node) followOutput(out *replica.Output) {
 		n.w.mark("members: reply of a drop held")
 	}
 	n.loop.Follow(out)
+	out.Replies = splitRuns(out.Replies)
 	for _, r := range out.Replies {
 		if announcesSteps(r) {
 			n.w.fail("member %v gives a client the reply %q", n, r.Data)

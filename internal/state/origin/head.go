@@ -1,7 +1,7 @@
 // Package origin makes the commands of a member run once and in order.
 //
 // An origin is one process of a member. It registers a random id through the log, and numbers
-// the commands of its clients. The [Table] in the replicated state executes only the next
+// the runs and commands of its clients. The [Table] in the replicated state executes only the next
 // number, so the origin may repeat any command after a failover. docs/dev/protocol.md has the
 // argument.
 package origin
@@ -49,8 +49,11 @@ func (k Kind) Numbered() bool { return k <= Fence || k == Whole }
 //	 2  origin  8 bytes
 //	10  number  8 bytes
 //	18  seen    8 bytes
+//
+// A step of a run has the kind [Command] or [Refusal], and its own encoding (run.go). Only a first one has the three numbers.
 type Head struct {
 	Kind   Kind
+	Step   Step
 	Origin ID
 	// Number counts the origin's commands from 1. In an Attempt it names the wait, in a
 	// Register the member, and in an Upload or Piece the upload.
@@ -69,7 +72,7 @@ const (
 
 var le = binary.LittleEndian
 
-// Append appends the head and its body.
+// Append appends the head and its body. It must not be that of a step.
 func (h Head) Append(dst, body []byte) []byte {
 	dst = le.AppendUint64(append(dst, tag, byte(h.Kind)), uint64(h.Origin))
 	dst = le.AppendUint64(le.AppendUint64(dst, h.Number), h.Seen)
@@ -79,14 +82,21 @@ func (h Head) Append(dst, body []byte) []byte {
 // Cut splits a logged command into head and body. Without a valid head, ok is false and the
 // body is the whole command.
 func Cut(command []byte) (h Head, body []byte, ok bool) {
-	if len(command) < HeadBytes || command[0] != tag || Kind(command[1]) < Command || Kind(command[1]) > Whole {
-		return Head{}, command, false
+	switch {
+	case isStep(command):
+		h, body = cutStep(Head{Step: laterStep}, command)
+		return h, body, true
+	case len(command) < HeadBytes || command[0] != tag:
+	case command[1] == kindRun:
+		return cutFirstStep(command)
+	case Kind(command[1]) >= Command && Kind(command[1]) <= Whole:
+		return readHead(Kind(command[1]), command), command[HeadBytes:], true
 	}
-	return readHead(Kind(command[1]), command), command[HeadBytes:], true
+	return Head{}, command, false
 }
 
 func readHead(kind Kind, b []byte) Head {
-	return Head{kind, ID(le.Uint64(b[2:])), le.Uint64(b[10:]), le.Uint64(b[18:])}
+	return Head{Kind: kind, Origin: ID(le.Uint64(b[2:])), Number: le.Uint64(b[10:]), Seen: le.Uint64(b[18:])}
 }
 
 // Missed reports whether the reply to an Attempt is a null, which leaves the wait open.

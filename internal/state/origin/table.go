@@ -54,7 +54,7 @@ type Reply struct {
 
 const replyOK = "+OK\r\n"
 
-// Apply executes a command with a head at a slot, and appends its reply. execute runs a command
+// Apply executes a command with a head at a slot, unless that is a step, and appends its reply. execute runs a command
 // of the state machine. Apply appends nothing if it skips the command.
 func (t *Table) Apply(dst []byte, slot uint64, h Head, body []byte, execute func(dst, command []byte) []byte) []byte {
 	e := t.find(h.Origin)

@@ -19,6 +19,7 @@ type rig struct {
 	Facts
 	results  map[any][]Result
 	executed []string
+	run      origin.Run
 }
 
 func newRig() *rig {
@@ -49,7 +50,14 @@ func (g *rig) relay() (all []paxos.Request) {
 func (g *rig) execute(command []byte) (reply []byte) {
 	g.Facts.Applied++
 	h, body, _ := origin.Cut(command)
-	return g.Origins.Apply(nil, uint64(g.Facts.Applied), h, body, func(dst, command []byte) []byte {
+	apply := g.Origins.Apply
+	if h.Step.IsFirst() {
+		g.run.Begin(g.Origins, h, origin.Terms{})
+	}
+	if h.Step != 0 {
+		apply = g.run.Apply
+	}
+	return apply(nil, uint64(g.Facts.Applied), h, body, func(dst, command []byte) []byte {
 		g.executed = append(g.executed, string(command))
 		return append(dst, command...)
 	})
@@ -58,7 +66,8 @@ func (g *rig) execute(command []byte) (reply []byte) {
 func (g *rig) choose(requests []paxos.Request) {
 	for _, q := range requests {
 		reply := g.execute(q.Command)
-		g.Sender.Applied(g.Now, g.Facts.Applied, q.Command, reply)
+		h, _, _ := origin.Cut(q.Command)
+		g.Sender.Applied(g.Now, g.Facts.Applied, h, reply)
 	}
 }
 
@@ -120,8 +129,7 @@ func TestSentWaitEndsOnlyBehindItsFence(t *testing.T) {
 
 func TestSmallCommandPassesALargeOne(t *testing.T) {
 	g, large := newRig(), strings.Repeat("large", 10)
-	g.BeginUpload(nil)
-	g.Gather(Command{Token: large, Bytes: []byte(large)})
+	g.AddLarge(Command{Token: large, Bytes: []byte(large)})
 	g.submit("small")
 	for range 10 {
 		requests := g.relay()
@@ -142,35 +150,4 @@ func TestFullMessageEndsBetweenPipelines(t *testing.T) {
 	require.Len(t, messages, 2)
 	require.Len(t, messages[0].List, 2)
 	require.Equal(t, messages[0].Seq+1, messages[1].Seq)
-}
-
-// unpack returns the commands of a frame as requests.
-func unpack(t *testing.T, frame paxos.Request) (singles []paxos.Request) {
-	t.Helper()
-	p, ok := origin.ReadPipeline(frame.Command)
-	require.True(t, ok)
-	for _, command := range p.Unpack(nil, nil) {
-		singles = append(singles, paxos.Request{Command: command})
-	}
-	return singles
-}
-
-func TestRestOfAFrameRunsOnceAfterAFailover(t *testing.T) {
-	g, commands := newRig(), []string{"a", "b", "c", "d", "other"}
-	for _, c := range commands {
-		g.Add(Command{Token: c, Bytes: []byte(c), Follows: c != "a" && c != "other"})
-	}
-	first := g.relay()
-	require.Len(t, first, 2, "a frame for each pipeline")
-	old := unpack(t, first[0])
-	g.choose(old[:1]) // a long command ends the slot
-	g.Ballot.Round++
-	second := g.relay()
-	g.choose(slices.Concat(old[:2], unpack(t, second[0]), old, second[1:]))
-	require.Equal(t, commands, g.executed)
-	for _, c := range commands {
-		require.Len(t, g.results[c], 1)
-		require.Equal(t, c, string(g.results[c][0].Reply))
-	}
-	require.Zero(t, g.Bytes())
 }

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"slices"
 	"sync"
 	"time"
@@ -9,12 +10,12 @@ import (
 	"diskv/internal/redis/settle"
 	"diskv/internal/redis/tracking"
 	"diskv/internal/state/audience"
+	"diskv/internal/state/clienttag"
 	"diskv/internal/state/idlewrite"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/replica"
 	"diskv/server/internal/command"
-	"diskv/server/internal/conn"
 	"diskv/server/internal/mempool"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"
@@ -26,10 +27,11 @@ type batch struct {
 	client
 	log      *recorder
 	tracker  *tracking.Tracker // of the client; nil without tracking
+	sender   clienttag.Tag     // of its first write, which the encodings leave out
 	listens  bool              // the client gets messages, which have their places among the replies
 	kind     batchKind         // of the first request
-	ordered  bool              // its later writes have the mark [kv.Command.Follows]
-	counted  bool              // its further writes get the mark [kv.Command.Counted]
+	ordered  bool              // see [origin.Terms]
+	counted  bool              // the same
 	rewrites bool              // a part has ended for its cold values
 	screened bool              // the disk was low at its first request
 	mixed    bool              // it has had requests of several kinds
@@ -58,7 +60,6 @@ type batch struct {
 	// Written by the loop.
 	wrote      bool // the previous batch had writes
 	submitted  int  // the first requests, which are its present part
-	left       int  // commands and queries of that part without an outcome
 	replyBytes int  // of that part
 	writeBytes int  // the same without the riders
 	mostBytes  int  // the highest replyBytes of an earlier part
@@ -67,16 +68,16 @@ type batch struct {
 	awaited    paxos.Slot // the batch waits at least for this slot
 	longBytes  int64      // of its long reads
 	window     replyWindow
-	starvedAt  time.Duration    // uptime since which its large reads lack memory; 0: they do not
-	replica    *replica.Replica // that has the present part of writes
-	refunds    *refunds         // of the pops of the present part with an unknown result; nil: none
+	starvedAt  time.Duration // uptime since which its large reads lack memory; 0: they do not
+	refunds    *refunds      // of the pops of the present part with an unknown result; nil: none
 }
 
 // batchMemory is reused by later batches.
 type batchMemory struct {
-	reqs      []request // must not move while the loop uses it
-	commands  []byte    // the encoding of small commands
-	replies   []byte    // room for the replies of this member
+	reqs      []request   // must not move while the loop uses it
+	commands  []byte      // the encoding of small commands
+	replies   []byte      // room for the replies of this member
+	run       replica.Run // the present part, without its messages
 	riderKeys riderKeys
 	results   []settle.Result // of the requests, after a part
 	steps     []settle.Step   // for these results
@@ -115,7 +116,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	size := req.Command.Size()
 	held := b.charge(req, kind)
 	if len(b.reqs) == 0 {
-		b.begin(kind)
+		b.begin(req, kind)
 		b.conn.BeginBatch(b.memoryWith(req, size))
 		b.rewrites = false
 		_, b.screened = b.member.Node.LowDisk()
@@ -135,10 +136,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	if kind < forwards {
 		b.beginCall(req)
 	}
-	req.Command.Follows = kind == writes && b.ordered && len(b.reqs) > 0
-	counts := kind == writes && (b.counted || b.needsCount(req, held))
-	req.Command.OpensCount = counts && !b.counted && !b.mixed // otherwise an earlier read may yet be logged
-	req.Command.Counted = counts && !req.Command.OpensCount
+	b.counted = b.counted || kind == writes && b.needsCount(req, held)
 	if len(b.reqs) == cap(b.reqs) { // append would round up, beyond the share and beyond keptBatch
 		b.reqs = append(make([]request, 0, max(2*len(b.reqs), 1)), b.reqs...)
 	}
@@ -173,7 +171,6 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 		added.keys, added.loose = req.Reads()
 	}
 	b.mixed = b.mixed || kind != b.kind
-	b.counted = b.counted || counts
 	b.tracker = b.session.Tracker
 	b.bytes += size
 	b.words += len(req.Command.Args)
@@ -208,7 +205,7 @@ func (m *batchMemory) forRequests() int {
 	return cap(m.reqs)*requestBytes + cap(m.commands) + m.riderKeys.bytes()
 }
 
-// needsCount reports whether the store must count a write and all later ones, so that it can send them back. held is its charge.
+// needsCount reports whether the store must count the run of a write, so that it can send the later ones back. held is its charge.
 func (b *batch) needsCount(req *command.Request, held int) bool {
 	switch {
 	case req.Encoded != nil:
@@ -226,8 +223,12 @@ func (b *batch) needsCount(req *command.Request, held int) bool {
 }
 
 // begin prepares an empty batch for its first request.
-func (b *batch) begin(kind batchKind) {
+func (b *batch) begin(req *command.Request, kind batchKind) {
 	b.kind = kind
+	b.sender = nil
+	if kind == writes {
+		b.sender = req.Command.Client
+	}
 	b.listens = b.session.Listens()
 	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
 	if b.reqs == nil {
@@ -258,7 +259,9 @@ func (b *batch) takes(req *command.Request, kind batchKind, size int) bool {
 	case kind != b.kind:
 		return true // see carries
 	case (b.ordered || b.counted || b.mixed) && req.Encoded != nil:
-		return false // its encoding lacks the mark
+		return false // the terms of the run would cost a copy of it
+	case kind == writes && len(req.Command.Client) == 0 && len(b.sender) > 0:
+		return false // it would get the client of the run
 	}
 	return b.messages == 0 || !req.MayPublish() // its messages would overtake those of the batch
 }
@@ -271,22 +274,30 @@ func (b *batch) charge(req *command.Request, kind batchKind) int {
 	return min(req.Values*b.member.Options.MaxValueBytes, maxHeld)
 }
 
-// encode returns the encoding of a command with about that size. A small one is valid until the batch is reset.
-func (b *batch) encode(cmd *kv.Command, size int) []byte {
+// encode returns the encoding of a command with about that size, without the client of the run. A small one is valid until the
+// batch is reset.
+func (b *batch) encode(cmd *kv.Command, size int) (encoded []byte) {
+	client := cmd.Client
+	if bytes.Equal(client, b.sender) {
+		cmd.Client = nil
+	}
 	if size > keptCommands {
-		return cmd.Append(make([]byte, 0, cmd.Size()))
+		encoded = cmd.Append(make([]byte, 0, cmd.Size()))
+	} else {
+		if size > cap(b.commands)-len(b.commands) { // the earlier requests keep the old array, so append would leave five times their bytes
+			b.commands = make([]byte, 0, max(2*cap(b.commands), size))
+		}
+		start := len(b.commands)
+		b.commands = cmd.Append(b.commands)
+		encoded = b.commands[start:]
 	}
-	if size > cap(b.commands)-len(b.commands) { // the earlier requests keep the old array, so append would leave five times their bytes
-		b.commands = make([]byte, 0, max(2*cap(b.commands), size))
-	}
-	start := len(b.commands)
-	b.commands = cmd.Append(b.commands)
-	return b.commands[start:]
+	cmd.Client = client
+	return encoded
 }
 
 // endsWith reports whether no request may follow one in the batch.
 func (b *batch) endsWith(last *request) bool {
-	if cmd := &last.Command; last.kind == writes && cmd.Counts.Has(audience.Refusable) && !cmd.OpensCount && !cmd.Counted {
+	if !b.counted && last.kind == writes && last.Command.Counts.Has(audience.Refusable) {
 		return true // it would overtake the next attempt
 	}
 	if last.Write && indexdef.IsDrop(last.Spec.Name) {
@@ -301,6 +312,7 @@ func (b *batch) reset() {
 	b.endLongReads()
 	b.endCall()
 	clear(b.reqs)
+	b.clearSteps()
 	// The next batch probably needs as much room as this one.
 	most := max(b.mostBytes, b.replyBytes)
 	if need := most + most/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
@@ -335,107 +347,10 @@ func (b *batch) reset() {
 	}
 }
 
-// maxReplies bounds the replies to the reads that are executed together; only the last
-// reply may exceed it. The other reads of the batch follow after these replies have
-// been sent.
-const maxReplies = 4 << 20
-
 // maxHeld bounds the replies to commands that cannot be executed in parts, unlike
 // reads. These are forwarded commands, and writes that the store does not count. Each
 // counts with its largest possible reply.
 const maxHeld = 64 << 20
-
-// submit passes the next part of the batch to the replica. The requests behind it are Deferred.
-func (b *batch) submit(r *replica.Replica) {
-	b.mostBytes = max(b.mostBytes, b.replyBytes)
-	b.left, b.replyBytes, b.writeBytes = 0, 0, 0
-	b.conn.CloseIfGivenUp(b.hasOperations())
-	if b.killed() { // while the batch was on its way, or parked
-		b.usePart(0)
-		b.wake(0)
-		return
-	}
-	unsent := &b.member.unsent
-	if b.kind == writes && b.held > 0 && unsent.overdrawn() || b.awaitsMemory() || b.starves() {
-		unsent.park(b)
-		return
-	}
-	afterWrite := b.wrote && b.kind == reads
-	b.wrote = b.kind == writes
-	if afterWrite && b.member.owesEviction(r) {
-		b.member.holdReads(r, b)
-		return
-	}
-	b.allow = replica.Allowance{Bytes: maxReplies, Shared: &unsent.allow, Long: true, Room: b.replies, Local: true, AllKeys: b.tracker != nil, Tentative: true}
-	b.allow.Refusals = b.refusable
-	b.allow.Redirects = !b.member.Router.View().Forwards
-	b.timing, b.awaited = b.member.Node.BeginTiming(), r.Commit()
-	part := b.usePart(b.nextPart(r))
-	if b.kind == writes {
-		b.awaited++
-		b.restamp(part)
-		b.openWindow(part)
-		b.submitWrites(r, part)
-		return
-	}
-	b.left = len(part)
-	if b.starvedAt != 0 || !b.out.FitsReads(0) {
-		b.allow.Bytes = conn.FlushBytes // admitRead would drop the further replies
-	}
-	for i := range part {
-		if req := &part[i]; b.kind == staleReads {
-			r.ReadStale(req, req.Encoded, &b.allow)
-		} else {
-			b.query(r, req, req.Encoded, req.Keyed, &b.allow)
-		}
-	}
-}
-
-// usePart makes the first requests the present part, and returns them. It clears the results of an earlier part.
-func (b *batch) usePart(n int) []request {
-	b.submitted = n
-	b.refunds = nil
-	for i := range b.reqs {
-		req := &b.reqs[i]
-		req.outcome, req.reply = 0, nil
-		req.recorded = false
-		req.follows = 0
-		req.ranAt = 0
-		if i >= n {
-			req.outcome = replica.Deferred
-		}
-	}
-	return b.reqs[:n]
-}
-
-// finishOne counts an outcome of the present part. The last one resumes the client.
-func (b *batch) finishOne(slot paxos.Slot) {
-	b.left--
-	if b.left == 0 {
-		b.wake(slot)
-	}
-}
-
-// wake gives the batch back to the client. slot is that of its last write, if any.
-func (b *batch) wake(slot paxos.Slot) {
-	b.member.Node.EndTiming(&b.timing, max(b.awaited, slot))
-	b.closeWindow()
-	if b.kind <= staleReads && b.submitted > 0 {
-		b.hasRead = true
-		b.usualReply = b.replyBytes / b.submitted
-		if b.usualReply >= conn.FlushBytes {
-			b.usualReply = 0
-		}
-	}
-	if b.replyBytes >= conn.FlushBytes {
-		b.out.SetUnsent(b.replyBytes)
-	}
-	if b.conn.Submitted() {
-		b.conn.BatchDone()
-	} else {
-		b.done <- struct{}{}
-	}
-}
 
 // drop removes the answered requests. The others are submitted again.
 func (b *batch) drop(answered int) {
@@ -445,15 +360,5 @@ func (b *batch) drop(answered int) {
 	b.refused = 0
 	if len(b.reqs) > 0 {
 		b.kind = b.reqs[0].kind
-	}
-}
-
-// query passes a linearizable read to the replica. A client that gets redirects for its keys has no use for
-// a follower's answer, which may wait for an election.
-func (c *client) query(r *replica.Replica, t replica.Token, q []byte, keyed bool, allow *replica.Allowance) {
-	if s := c.session; s.Forwards() || !s.Forwarded && !s.Native && (!keyed || s.State.ReadOnly) {
-		r.ReadHere(t, q, allow)
-	} else {
-		r.ReadWithin(t, q, allow)
 	}
 }

@@ -105,9 +105,7 @@ func (b *batch) logExposed(write *command.Request) bool {
 		}
 	}
 	for _, place := range exposed {
-		if read := &b.reqs[place]; !read.isLogged() {
-			b.logRead(read)
-		}
+		b.reqs[place].exposed = true
 	}
 	if isAny {
 		r.reset()
@@ -115,14 +113,4 @@ func (b *batch) logExposed(write *command.Request) bool {
 		r.forgetShared()
 	}
 	return true
-}
-
-// logRead gives a read its entry for the log. It keeps its encoding as a query, because it may be the first or last of a later part.
-func (b *batch) logRead(read *request) {
-	cmd := &read.Command
-	cmd.Follows = b.ordered
-	cmd.Counted = true
-	cmd.Client = b.reqs[0].Command.Client // so it shares the frame of the writes
-	read.entry = b.encode(cmd, cmd.Size())
-	b.bytes += len(read.entry)
 }

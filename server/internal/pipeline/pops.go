@@ -119,10 +119,6 @@ func (e *executor) mayBatchPop(req *command.Request) bool {
 
 // popAgain is popOrBlock for a request from an earlier batch. first means that it has ended that batch.
 func (e *executor) popAgain(req *command.Request, first bool) {
-	req.Command.Follows = false
-	req.Command.OpensCount = false
-	req.Command.Counted = false
-	req.Command.ReplyBound = 0
 	req.Begun = e.conn.Now() // waiting is no latency
 	e.popping = e.popping && !first
 	e.popOrBlock(req)

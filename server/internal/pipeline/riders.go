@@ -16,7 +16,7 @@ import (
 // Invariants:
 //  1. No write of its batch may remove data from a key of a rider. Such a read goes through the log instead (exposed_reads.go).
 //  2. Reads behind the last write are no riders. They are the next part of the batch, and run as queries.
-//  3. The store counts all writes behind the first read or message. So it can send them back behind a logged read.
+//  3. The store counts a run with a write behind a read or a message. So it can end the run at a logged read.
 //  4. A rider with a view never waits for its client. So no shortage of views ends a connection with the replies of writes.
 //
 // Package settle decides whether the reply of a rider counts, and whether it may run again.
@@ -41,18 +41,10 @@ func (b *batch) carries(req *command.Request, kind batchKind) bool {
 }
 
 // isLogged reports whether a request goes through the log, if a part of writes has it.
-func (req *request) isLogged() bool { return req.kind == writes || req.entry != nil }
+func (req *request) isLogged() bool { return req.kind == writes || req.exposed }
 
 // isRider reports whether a request rides, if a part of writes has it.
-func (req *request) isRider() bool { return req.isRead() && req.entry == nil }
-
-// logEntry returns the place of a logged request's encoding.
-func (req *request) logEntry() *[]byte {
-	if req.kind == writes {
-		return &req.Encoded
-	}
-	return &req.entry
-}
+func (req *request) isRider() bool { return req.isRead() && !req.exposed }
 
 // isRead reports whether a request is a query, or a trial.
 func (req *request) isRead() bool { return req.kind == reads || req.kind == staleReads }
@@ -98,67 +90,10 @@ func (b *batch) nextPart(r *replica.Replica) (n int) {
 	return n
 }
 
-// submitWrites passes a part that begins and ends with a write to the replica.
-func (b *batch) submitWrites(r *replica.Replica, part []request) {
-	b.replica = r
-	firstRider := 0
-	for i := range part {
-		req := &part[i]
-		switch {
-		case req.isMessage():
-			req.outcome = replica.Deferred
-		case req.isLogged():
-			req.index, req.nextRider = i, firstRider
-			firstRider = i + 1
-			b.left++
-			if i == 0 {
-				r.Submit(req, req.Encoded)
-			} else {
-				r.SubmitNext(req, *req.logEntry())
-			}
-		}
-	}
-}
-
-// NextRider takes the next rider before a logged request. The replica calls it.
-func (req *request) NextRider() (t replica.Token, query []byte, allow *replica.Allowance) {
-	b := req.batch
-	if req.Behind > 0 {
-		req.ranAt = node.StoreOf(b.replica).Date()
-	}
-	for req.nextRider < req.index && !b.killed() {
-		read := &b.reqs[req.nextRider]
-		req.nextRider++
-		read.ranAt = req.ranAt
-		if read.isRead() && read.outcome == 0 {
-			return read, read.Encoded, &b.allow
-		}
-	}
-	return nil, nil, nil
-}
-
 // riderReaderBytes is the memory of a rider's long read beside its view. Only one read of a batch has buffers at a time.
 const riderReaderBytes = 512
 
-// Rode stores the result of a rider. The replica calls it.
-func (req *request) Rode(reply []byte, long replica.LongRead) {
-	b := req.batch
-	req.outcome, req.timing = replica.Done, &b.timing
-	if long != nil {
-		b.beginLongRead(req, long.(*kv.LongRead), riderReaderBytes)
-		return
-	}
-	req.reply = reply
-	b.replyBytes += len(reply)
-}
-
-// passRidersOn gives the riders of a request that was refused before the log to the next logged one.
-func (req *request) passRidersOn() {
-	later := req.batch.reqs[req.index+1 : req.batch.submitted]
-	for i := range later {
-		if later[i].isLogged() {
-			later[i].nextRider = req.nextRider
-			return
-		}
-	}
+// RidesOnView takes the long read of a rider. The replica calls it.
+func (req *request) RidesOnView(long replica.LongRead) {
+	req.batch.beginLongRead(req, long.(*kv.LongRead), riderReaderBytes)
 }

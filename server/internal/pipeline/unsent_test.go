@@ -27,13 +27,3 @@ func TestPopsOfTheLargestValuesKeepTheirReplies(t *testing.T) {
 	const earlier = 7 * (64<<20 + 32) // a batch has eight pops
 	require.Len(t, u.admit(make([]byte, conn.FlushBytes), earlier), conn.FlushBytes)
 }
-
-func TestRepliesToWritesFillTheMemoryOfTheirBatch(t *testing.T) {
-	req := request{batch: new(batch)}
-	req.batch.allow.Room = make([]byte, 0, 5)
-	first := req.BufferReply([]byte("abc"))
-	require.Nil(t, req.BufferReply([]byte("def")))
-	second := req.BufferReply([]byte("gh"))
-	require.Equal(t, "abc!", string(append(first, '!')))
-	require.Equal(t, "gh", string(second))
-}

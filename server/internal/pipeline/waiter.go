@@ -93,7 +93,11 @@ func (w *waiter) Attempt(command []byte, follows bool) {
 	w.timing = w.call.member.Node.BeginTiming()
 	switch {
 	case !w.call.Write:
-		w.call.query(w.replica, w, command, true, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
+		read := w.replica.ReadWithin
+		if w.call.readsHere(true) {
+			read = w.replica.ReadHere
+		}
+		read(w, command, &replica.Allowance{Bytes: maxReplies, Shared: &w.call.member.unsent.allow})
 	case follows:
 		w.replica.ProposeNext(w, command)
 	default:

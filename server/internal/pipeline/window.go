@@ -7,7 +7,7 @@ import (
 
 // The replies of a pipeline's writes appear all at once, when their slot is applied, and the member must keep them until
 // the client has read them. A fixed bound for each pipeline would let a few clients exhaust the memory. So the member reserves
-// memory before it submits the writes, and logs the amount as [kv.Command.ReplyBound]. The store sends back the writes beyond it.
+// memory before it submits the writes, and logs the amount as the bound of the run. The store sends back the writes beyond it.
 // These are submitted again when the earlier replies have left, so a client that does not read stops its own writes.
 //
 // A rider cannot wait for memory either, because the next write takes its state away. So the reservation has a place for each one,
@@ -83,8 +83,10 @@ func (b *batch) openWindow(part []request) {
 		}
 	}
 	b.reserve(int64(places) * placeBytes)
+	b.run.Terms.Counted = b.counted
+	b.run.Terms.Bound = 0
 	if b.counted {
-		b.stampBound(part, places > 0)
+		b.chooseBound(part, places > 0)
 	}
 	b.allow.Bytes += places * placeBytes / 2
 }
@@ -94,38 +96,19 @@ func (b *batch) reserve(bytes int64) {
 	b.member.unsent.reserved += bytes
 }
 
-// stampBound gives the first counted request of a part the bound of its replies.
-func (b *batch) stampBound(part []request, hasRiders bool) {
-	w, opener := &b.window, firstCounted(part)
-	if opener == nil {
-		return
-	}
+// chooseBound gives the run of a part the bound of its replies.
+func (b *batch) chooseBound(part []request, hasRiders bool) {
+	w := &b.window
 	w.open = true
-	var bound int64
-	if len(part) > 1 || opener.OnlyReads() { // a single write needs none
-		bound = b.reserveBound(hasRiders)
+	if len(part) > 1 || part[0].OnlyReads() { // a single write needs none
+		bound := b.reserveBound(hasRiders)
 		b.allow.Bytes = int(bound)
+		b.run.Terms.Bound = uint32(bound)
 	}
 	if w.large {
 		b.reserve(int64(w.largest))
 	}
 	w.largest = 0
-	if cmd := &opener.Command; bound > 0 || cmd.Counted {
-		cmd.OpensCount = true
-		cmd.Counted = false
-		cmd.ReplyBound = uint32(bound)
-		*opener.logEntry() = b.encode(cmd, cmd.Size())
-	}
-}
-
-// firstCounted returns the first request of a part whose reply the store counts, or nil.
-func firstCounted(part []request) *request {
-	for i := range part {
-		if cmd := &part[i].Command; cmd.OpensCount || cmd.Counted {
-			return &part[i]
-		}
-	}
-	return nil
 }
 
 // reserveBound adds a bound to the reservation of the window, and returns it. twice means that both the writes and the riders get it.

@@ -27,7 +27,6 @@ var goldenFramedBatch = golden.Hex(`
 func TestFramedBatchGolden(t *testing.T) {
 	raw, err := readFrames(goldenFramedBatch, nil)
 	require.NoError(t, err)
-	require.Equal(t, goldenFramedBatch, appendBatch(nil, raw))
 
 	headed := func(number uint64, body string) []byte {
 		return origin.Head{Kind: origin.Command, Origin: 7, Number: number, Seen: 9}.Append(nil, []byte(body))
@@ -55,15 +54,26 @@ func numberingGroup(t *testing.T) *rig {
 	return g
 }
 
-// framesOf submits a pipeline at a follower. It returns the replies, and the number of frames in their slot.
-func (g *rig) framesOf(commands ...string) (replies []string, frames int) {
+// splitRuns replaces the reply to each run by those to its steps.
+func splitRuns(replies []Reply) (single []Reply) {
+	for _, r := range replies {
+		run, ok := r.Token.(*Run)
+		if !ok {
+			single = append(single, r)
+			continue
+		}
+		run.End(r)
+		for _, step := range run.Steps {
+			single = append(single, Reply{Token: step.Token, Outcome: step.Outcome, Data: step.Reply, Slot: step.Slot})
+		}
+	}
+	return single
+}
+
+// repliesTo submits a run at a follower. It returns the replies, and the numbers that the run has used.
+func (g *rig) repliesTo(commands ...string) (replies []string, numbers uint64) {
 	g.t.Helper()
 	f := g.followers()[0]
-	g.leader().r.opts.OnApplied = func(e paxos.Entry, _ Position, _ release.Level) {
-		b, err := readFrames(e.Value, nil)
-		require.NoError(g.t, err)
-		frames = max(frames, len(b.Commands))
-	}
 	f.submit(commands...)
 	g.run(100 * time.Millisecond)
 	for _, c := range commands {
@@ -71,13 +81,32 @@ func (g *rig) framesOf(commands ...string) (replies []string, frames int) {
 	}
 	require.Zero(g.t, g.leader().r.proposals.bytes)
 	g.requireConverged()
-	return replies, frames
+	return replies, f.r.machine.origins()[f.r.id.Index].Last
 }
 
-func TestSmallCommandsOfAPipelineShareAFrame(t *testing.T) {
-	replies, frames := numberingGroup(t).framesOf("set a 1", "set b 2", "set c "+largeValue, "set d 4", "set e 5")
-	require.Equal(t, []string{"1", "2", "3", "4", "5"}, replies)
-	require.Equal(t, 3, frames)
+func TestRunHasOneNumberFromItsLevelOn(t *testing.T) {
+	for level, want := range map[release.Level]uint64{release.Runs - 1: 3, release.Runs: 1} {
+		g := newRig(t, 3, Options{})
+		for _, m := range g.members {
+			m.level = level
+		}
+		g.numbering = true
+		g.startAll()
+		g.run(3 * time.Second)
+		replies, numbers := g.repliesTo("set a 1", "set b "+largeValue, "set c 3")
+		require.Equal(t, []string{"1", "2", "3"}, replies)
+		require.Equal(t, want, numbers)
+	}
+}
+
+func TestRepliesToWritesFillTheMemoryOfTheirRun(t *testing.T) {
+	step := &Step{run: &Run{Allow: &Allowance{Room: make([]byte, 0, 5)}}}
+	first, _ := moveReply(step, []byte("abc"))
+	_, moved := moveReply(step, []byte("def"))
+	require.False(t, moved)
+	second, _ := moveReply(step, []byte("gh"))
+	require.Equal(t, "abc!", string(append(first, '!')))
+	require.Equal(t, "gh", string(second))
 }
 
 // meddler is a dispatcher that refuses one command, and puts its own behind another.
@@ -91,8 +120,8 @@ type meddler struct {
 func (d *meddler) Holds() bool               { return false }
 func (d *meddler) Waiting() (some, due bool) { return d.wakes != "", false }
 
-func (d *meddler) Screen(command []byte) (replacement, refusal []byte) {
-	if string(command) == d.refuses {
+func (d *meddler) Screen(entry []byte) (replacement, refusal []byte) {
+	if _, command, _ := origin.Cut(entry); string(command) == d.refuses {
 		return nil, []byte("-no")
 	}
 	return nil, nil
@@ -105,23 +134,22 @@ func (d *meddler) Proposed(command []byte, last bool) {
 	}
 }
 
-func TestDispatcherActsBetweenTheCommandsOfAFrame(t *testing.T) {
+func TestDispatcherActsBetweenTheStepsOfARun(t *testing.T) {
 	for _, tc := range []struct {
 		meddler
 		replies []string
-		frames  int
 		last    []bool
 	}{
-		{meddler{}, []string{"1", "2", "3"}, 1, []bool{false, false, true}},
-		{meddler{refuses: "set b 2"}, []string{"1", "-no", "2"}, 3, []bool{false, true}},
-		{meddler{wakes: "set a 1"}, []string{"1", "3", "4"}, 4, []bool{false, false, true}},
+		{meddler{}, []string{"1", "2", "3"}, nil},
+		{meddler{refuses: "set b 2"}, []string{"1", "-no", "2"}, []bool{false, true}},
+		{meddler{wakes: "set a 1"}, []string{"1", "3", "4"}, []bool{false, false, true}},
 	} {
 		g := numberingGroup(t)
 		tc.r = g.leader().r
 		tc.r.SetDispatcher(&tc.meddler)
-		replies, frames := g.framesOf("set a 1", "set b 2", "set c 3")
+		replies, numbers := g.repliesTo("set a 1", "set b 2", "set c 3")
 		require.Equal(t, tc.replies, replies)
-		require.Equal(t, tc.frames, frames)
+		require.EqualValues(t, 1, numbers)
 		require.Equal(t, tc.last, tc.ends)
 	}
 }

@@ -2,6 +2,7 @@ package origin_test
 
 import (
 	"bytes"
+	"encoding/binary"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,16 +22,13 @@ var goldenPipeline = golden.Hex(`
 
 func TestPipelineMeansItsCommandsWithConsecutiveNumbers(t *testing.T) {
 	h := origin.Head{Kind: origin.Command, Origin: 7, Number: 2, Seen: 9}
-	frame := origin.AppendPiped(origin.BeginPipeline(nil, h, nil), []byte("a"))
-	require.Equal(t, goldenPipeline, origin.AppendPiped(frame, []byte("bc")))
-
 	p, ok := origin.ReadPipeline(goldenPipeline)
 	require.True(t, ok)
 	h.Number++
 	require.Equal(t, [][]byte{goldenHead, h.Append(nil, []byte("bc"))}, p.Unpack(nil, nil))
 	for n := range goldenPipeline {
 		_, ok := origin.ReadPipeline(goldenPipeline[:n])
-		require.Equal(t, n == len(frame), ok, "cut at %d", n)
+		require.Equal(t, n == len(goldenPipeline)-4, ok, "cut at %d", n)
 	}
 }
 
@@ -45,9 +43,6 @@ var goldenTaggedPipeline = golden.Hex(`
 
 func TestPipelineHasItsClientOnce(t *testing.T) {
 	h, client := origin.Head{Kind: origin.Command, Origin: 7, Number: 2, Seen: 9}, clienttag.New("h:1", "n")
-	frame := origin.AppendPiped(origin.BeginPipeline(nil, h, client), []byte("a"))
-	require.Equal(t, goldenTaggedPipeline, origin.AppendPiped(frame, []byte("bc")))
-
 	p, ok := origin.ReadPipeline(goldenTaggedPipeline)
 	require.True(t, ok)
 	first := append(h.Append(nil, client), 'a')
@@ -55,7 +50,7 @@ func TestPipelineHasItsClientOnce(t *testing.T) {
 	require.Equal(t, [][]byte{first, append(h.Append(nil, client), "bc"...)}, p.Unpack(nil, nil))
 	for n := range goldenTaggedPipeline {
 		_, ok := origin.ReadPipeline(goldenTaggedPipeline[:n])
-		require.Equal(t, n == len(frame), ok, "cut at %d", n)
+		require.Equal(t, n == len(goldenTaggedPipeline)-4, ok, "cut at %d", n)
 	}
 }
 
@@ -70,19 +65,19 @@ func FuzzReadPipeline(f *testing.F) {
 		}
 		memory := make([]byte, p.UnpackedBytes())
 		commands := p.Unpack(nil, memory)
-		require.Len(t, commands, p.Len())
 		require.Equal(t, memory, bytes.Join(commands, nil))
 		first, _, _ := origin.Cut(commands[0])
 		var client clienttag.Tag
 		if frame[1] == goldenTaggedPipeline[1] {
 			client, _ = clienttag.Cut(frame[origin.HeadBytes:])
 		}
-		again := origin.BeginPipeline(nil, first, client)
+		again := bytes.Clone(frame[:origin.HeadBytes+len(client)])
 		for i, command := range commands {
 			h, body, _ := origin.Cut(command)
 			require.Equal(t, first.Number+uint64(i), h.Number)
 			require.True(t, bytes.HasPrefix(body, client))
-			again = origin.AppendPiped(again, body[len(client):])
+			again = binary.LittleEndian.AppendUint16(again, uint16(len(body)-len(client)))
+			again = append(again, body[len(client):]...)
 		}
 		require.Equal(t, frame, again)
 	})
