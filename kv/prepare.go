@@ -200,13 +200,7 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 		p.Command.DB = db
 		return refusal
 	case s != nil:
-		s.call.Args = args
-		s.call.Shard = a.Shard
-		s.call.MaxValue = command.HardMaxValue
-		s.call.Level = s.Level
-		s.call.Run(a.Spec)
-		refusal, p.Level = s.call.Out, s.call.Needed
-		s.call = command.Call{}
+		p.Level, refusal = s.checkOptions(a.Spec, args, a.Shard)
 	}
 	if len(refusal) > 0 {
 		p.Level = 0
@@ -223,6 +217,21 @@ func (s *Scratch) Prepare(p *Prepared, r *Resolved, db uint8) (refusal []byte) {
 	p.Crossed = a.Crossed
 	p.Key = a.Key
 	return nil
+}
+
+// checkOptions lets a command check its arguments, and returns the feature level that they need.
+func (s *Scratch) checkOptions(spec *Spec, args [][]byte, first shard.ID) (needed release.Level, refusal []byte) {
+	if spec.Flags&command.ArityOnly != 0 {
+		return 0, nil
+	}
+	s.call.Args = args
+	s.call.Shard = first
+	s.call.MaxValue = command.HardMaxValue
+	s.call.Level = s.Level
+	s.call.Run(spec)
+	needed, refusal = s.call.Needed, s.call.Out
+	s.call = command.Call{}
+	return needed, refusal
 }
 
 // prepareIn unwraps DISKV.DB index command ...
@@ -283,8 +292,15 @@ func (p *Prepared) Reshape(reply []byte) []byte {
 	if p.transaction != nil {
 		return p.transaction.Reshape(reply)
 	}
-	if p.spec != nil && command.Shape(p.spec, p.Command.Args) != 0 {
-		reply, _ = resp.Reshape(make([]byte, 0, len(reply)), reply, command.Shape(p.spec, p.Command.Args))
+	if p.spec == nil {
+		return reply
+	}
+	return reshape(p.spec, p.Command.Args, reply)
+}
+
+func reshape(spec *Spec, args [][]byte, reply []byte) []byte {
+	if shape := command.Shape(spec, args); shape != 0 {
+		reply, _ = resp.Reshape(make([]byte, 0, len(reply)), reply, shape)
 	}
 	return reply
 }

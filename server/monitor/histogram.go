@@ -49,10 +49,13 @@ func (h *histogram) observe(v uint64) {
 
 // observeTime counts a duration in a histogram of durations. The buckets are in
 // microseconds, rounded up. The sum is in nanoseconds.
-func (h *histogram) observeTime(d time.Duration) {
+func (h *histogram) observeTime(d time.Duration) { h.observeTimes(d, 1) }
+
+// observeTimes adds a duration n times.
+func (h *histogram) observeTimes(d time.Duration, n uint64) {
 	ns := uint64(max(d, 0))
-	h.counts[bucketOf((ns+999)/1000)].Add(1)
-	h.sum.Add(ns)
+	h.counts[bucketOf((ns+999)/1000)].Add(n)
+	h.sum.Add(n * ns)
 }
 
 // Distribution is the content of a histogram at one time, or the difference between two

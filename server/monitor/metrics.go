@@ -116,6 +116,13 @@ func (s *CommandStats) Done(took time.Duration, failed bool) {
 	}
 }
 
+// Succeeded is Done for several calls without an error.
+func (s *CommandStats) Succeeded(took time.Duration, calls int) {
+	if s != nil {
+		s.latency.observeTimes(took, uint64(calls))
+	}
+}
+
 // Forwarded notes that another member counts a call too.
 func (s *CommandStats) Forwarded() {
 	if s != nil {

@@ -43,6 +43,7 @@ type Request struct {
 	CountsFirst bool           // it will probably publish, so the other groups are asked before its first run
 	WasTried    bool           // a low disk has given it a trial
 	IdleKind    idlewrite.Kind // of a plain write that may change nothing
+	Wrapped     bool           // the client has sent it within DISKV.ONCE or DISKV.DB
 	Native      bool           // the client has sent one of diskv's own commands
 	Step        bool           // of a handler, which counts itself
 	Untraced    bool           // MONITOR shows the command once it has been executed

@@ -19,23 +19,27 @@ import (
 	"diskv/server/internal/mempool"
 	"diskv/server/internal/pubsub"
 	"diskv/server/node"
+	"diskv/server/route"
 )
 
 // batch holds requests of one client that are executed together. They are of one kind, except that writes may carry reads and
 // messages (riders.go). A client has only one batch at a time. So a read sees all earlier writes of its connection, and no later ones.
 type batch struct {
 	client
-	log      *recorder
-	tracker  *tracking.Tracker // of the client; nil without tracking
-	sender   clienttag.Tag     // of its first write, which the encodings leave out
-	listens  bool              // the client gets messages, which have their places among the replies
-	kind     batchKind         // of the first request
-	ordered  bool              // see [origin.Terms]
-	counted  bool              // the same
-	rewrites bool              // a part has ended for its cold values
-	screened bool              // the disk was low at its first request
-	mixed    bool              // it has had requests of several kinds
-	pops     bool              // all its requests are blocking pops; see pops.go
+	log        *recorder
+	tracker    *tracking.Tracker // of the client; nil without tracking
+	sender     clienttag.Tag     // of its first write, which the encodings leave out
+	listens    bool              // the client gets messages, which have their places among the replies
+	kind       batchKind         // of the first request
+	ordered    bool              // see [origin.Terms]
+	counted    bool              // the same
+	rewrites   bool              // a part has ended for its cold values
+	screened   bool              // the disk was low at its first request
+	mixed      bool              // it has had requests of several kinds
+	pops       bool              // all its requests are blocking pops; see pops.go
+	repeatable bool              // it may take repeats
+	view       *route.View       // at its first request
+	scratch    *kv.Scratch       // for the checks of repeats; nil: none yet
 	// messages is the kind of the publications that its writes carry; 0: none.
 	messages batchKind
 	batchMemory
@@ -75,6 +79,7 @@ type batch struct {
 // batchMemory is reused by later batches.
 type batchMemory struct {
 	reqs      []request   // must not move while the loop uses it
+	repeats   []repeat    // behind reqs
 	commands  []byte      // the encoding of small commands
 	replies   []byte      // room for the replies of this member
 	run       replica.Run // the present part, without its messages
@@ -113,13 +118,12 @@ const (
 // add adds a request, and returns false if it needs another batch. An empty batch takes
 // any request.
 func (b *batch) add(req *command.Request, kind batchKind) bool {
+	b.expand()
 	size := req.Command.Size()
 	held := b.charge(req, kind)
 	if len(b.reqs) == 0 {
 		b.begin(req, kind)
 		b.conn.BeginBatch(b.memoryWith(req, size))
-		b.rewrites = false
-		_, b.screened = b.member.Node.LowDisk()
 	} else if !b.takes(req, kind, size) || b.held+held > maxHeld && !b.counted {
 		return false
 	} else if grown := b.conn.GrowBatch(b.memoryWith(req, size)); !grown {
@@ -137,9 +141,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 		b.beginCall(req)
 	}
 	b.counted = b.counted || kind == writes && b.needsCount(req, held)
-	if len(b.reqs) == cap(b.reqs) { // append would round up, beyond the share and beyond keptBatch
-		b.reqs = append(make([]request, 0, max(2*len(b.reqs), 1)), b.reqs...)
-	}
+	b.growRequests(len(b.reqs) + 1)
 	b.reqs = append(b.reqs, request{})
 	added := &b.reqs[len(b.reqs)-1]
 	added.Request = *req
@@ -172,11 +174,23 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	}
 	b.mixed = b.mixed || kind != b.kind
 	b.tracker = b.session.Tracker
+	b.charged(req, size)
+	b.held = min(b.held+held, maxHeld)
+	return true
+}
+
+// growRequests makes room for so many requests. Append would round up, beyond the share and beyond keptBatch.
+func (b *batch) growRequests(n int) {
+	if n > cap(b.reqs) {
+		b.reqs = append(make([]request, 0, max(2*len(b.reqs), n)), b.reqs...)
+	}
+}
+
+// charged counts a command of some size whose memory the connection has paid for.
+func (b *batch) charged(req *command.Request, size int) {
 	b.bytes += size
 	b.words += len(req.Command.Args)
 	b.expected += b.probableReply(req)
-	b.held = min(b.held+held, maxHeld)
-	return true
 }
 
 // The memory of a request and of each of its arguments, beside their bytes. For short commands it is most of a batch.
@@ -184,7 +198,7 @@ const requestBytes, wordBytes = 768, 64
 
 // memoryWith returns the memory of the batch with a further request of some size.
 func (b *batch) memoryWith(req *command.Request, size int) int {
-	return mempool.Copies*(b.bytes+size) + max(b.expected+b.probableReply(req), cap(b.replies)) + (len(b.reqs)+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
+	return mempool.Copies*(b.bytes+size) + max(b.expected+b.probableReply(req), cap(b.replies)) + (b.size()+1)*requestBytes + (b.words+len(req.Command.Args))*wordBytes
 }
 
 // probableReply returns the bytes that the reply to a read will probably take without counting as unsent. A crowd may
@@ -202,7 +216,7 @@ func (b *batch) probableReply(req *command.Request) int {
 
 // forRequests returns the memory that a batch needs for reusing this one, without the room for replies.
 func (m *batchMemory) forRequests() int {
-	return cap(m.reqs)*requestBytes + cap(m.commands) + m.riderKeys.bytes()
+	return max(cap(m.reqs), cap(m.repeats))*requestBytes + cap(m.commands) + m.riderKeys.bytes()
 }
 
 // needsCount reports whether the store must count the run of a write, so that it can send the later ones back. held is its charge.
@@ -230,7 +244,11 @@ func (b *batch) begin(req *command.Request, kind batchKind) {
 		b.sender = req.Command.Client
 	}
 	b.listens = b.session.Listens()
-	b.ordered = kind == writes && repeatsElsewhere(b.member.Router.View(), b.session.Forwarded)
+	b.view = b.member.Router.View()
+	b.ordered = kind == writes && repeatsElsewhere(b.view, b.session.Forwarded)
+	b.rewrites = false
+	_, b.screened = b.member.Node.LowDisk()
+	b.repeatable = b.takesRepeats()
 	if b.reqs == nil {
 		b.takeSpare()
 	}
@@ -284,15 +302,20 @@ func (b *batch) encode(cmd *kv.Command, size int) (encoded []byte) {
 	if size > keptCommands {
 		encoded = cmd.Append(make([]byte, 0, cmd.Size()))
 	} else {
-		if size > cap(b.commands)-len(b.commands) { // the earlier requests keep the old array, so append would leave five times their bytes
-			b.commands = make([]byte, 0, max(2*cap(b.commands), size))
-		}
+		b.makeRoom(size)
 		start := len(b.commands)
 		b.commands = cmd.Append(b.commands)
 		encoded = b.commands[start:]
 	}
 	cmd.Client = client
 	return encoded
+}
+
+// makeRoom makes room for a small encoding. The earlier requests keep the old array, so append would leave five times their bytes.
+func (b *batch) makeRoom(size int) {
+	if size > cap(b.commands)-len(b.commands) {
+		b.commands = make([]byte, 0, max(2*cap(b.commands), size))
+	}
 }
 
 // endsWith reports whether no request may follow one in the batch.
@@ -313,6 +336,9 @@ func (b *batch) reset() {
 	b.endCall()
 	clear(b.reqs)
 	b.clearSteps()
+	b.dropRepeats()
+	b.endRepeats()
+	b.view = nil
 	// The next batch probably needs as much room as this one.
 	most := max(b.mostBytes, b.replyBytes)
 	if need := most + most/8 + 128; b.kind <= writes && need > cap(b.replies) && need <= maxRoom {
@@ -340,7 +366,7 @@ func (b *batch) reset() {
 	b.window.requests = 0
 	b.starvedAt = 0
 	b.allow.Room = nil
-	large := cap(b.reqs) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies
+	large := max(cap(b.reqs), cap(b.repeats)) > keptBatch || cap(b.commands) > keptCommands || cap(b.replies) > keptReplies
 	if large || !b.conn.Owns(b.forRequests()+cap(b.replies)) {
 		spareMemory.Put(new(b.batchMemory))
 		b.batchMemory = batchMemory{}
@@ -355,6 +381,8 @@ const maxHeld = 64 << 20
 // drop removes the answered requests. The others are submitted again.
 func (b *batch) drop(answered int) {
 	b.endLongReads() // one that has not run begins again with its request
+	b.expand()
+	b.endRepeats()
 	b.reqs = slices.Delete(b.reqs, 0, answered)
 	b.submitted = 0
 	b.refused = 0

@@ -19,14 +19,16 @@ const (
 
 // limitCold returns how many of the first requests of a counted batch the next part takes. It runs on the event loop.
 func (b *batch) limitCold(r *replica.Replica, requests int) int {
-	if !b.counted || requests == 1 {
+	if !b.counted || b.size() == 1 {
 		return requests
 	}
 	values := node.StoreOf(r).Values()
-	switch {
-	case !values.Active():
+	if !values.Active() {
 		return requests
-	case r.Paused():
+	}
+	requests += len(b.repeats)
+	b.expand()
+	if r.Paused() {
 		return min(requests, maxUnseenRequests)
 	}
 	var fetches []*cold.Fetch

@@ -235,11 +235,15 @@ func (e *executor) runBatch() []command.Request {
 			submitted = e.awaitBatch()
 		}
 		if !submitted || e.missedByNode() {
+			b.expand()
 			for i := range b.reqs {
 				e.replies.begin(&b.reqs[i])
 				e.replies.refuse(&b.reqs[i].Request, "CLUSTERDOWN "+node.ErrStopped.Error()+"; the command was not executed")
 			}
 			return nil
+		}
+		if b.reqs[0].outcome == 0 { // the node has ended
+			b.expand()
 		}
 		if b.pops && e.lostPops() {
 			e.refundPops()

@@ -124,6 +124,7 @@ func (e *executor) tryFinishBatch(now time.Duration) bool {
 		e.replies.begin(&part[i])
 		e.replies.complete(&part[i], now)
 	}
+	e.replies.answerRepeats(b, now)
 	if len(rest) == 0 {
 		b.reset()
 	} else {
@@ -175,6 +176,7 @@ func (e *executor) takeSteps() int {
 		}
 		w.flushIfLarge()
 	}
+	w.answerRepeats(b, now)
 	return len(reqs)
 }
 

@@ -9,6 +9,7 @@
 //  4. Package settle decides whether it is answered or repeated (outcomes.go), and which later ones its failure stops (stop.go).
 //  5. [Replies] appends its reply to the output, and the recorder counts it.
 //
+// A command that repeats an earlier one of its batch skips most of that (repeats.go).
 // A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).
 package pipeline
 
@@ -53,8 +54,9 @@ type Pipeline struct {
 	log      *recorder
 	handlers Handlers
 
-	next command.Command // taken, but not yet handled
-	err  error           // the input had this error in place of next
+	next     command.Command // taken, but not yet handled
+	err      error           // the input had this error in place of next
+	repeated bool            // the batch has taken a repeat in place of next
 }
 
 // Open returns the pipeline of a connection, and attaches it. It needs [Pipeline.Attach] before its first command.
@@ -78,6 +80,10 @@ func (p *Pipeline) Replies() *Replies { return p.replies }
 // Take implements [conn.Service].
 func (p *Pipeline) Take(args [][]byte, err error) {
 	p.err = err
+	p.repeated = err == nil && p.tryRepeat(args)
+	if p.repeated {
+		return
+	}
 	if err == nil {
 		p.resolver.resolveInput(&p.next, args)
 	}
@@ -89,11 +95,14 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	}
 	p.replies.mute.advance()
 	p.next.Request.Silent = p.replies.mute.silent
-	p.session.ShowCommand(&p.next)
+	p.session.ShowCommand(p.next.Request.Stats)
 }
 
 // Try implements [conn.Polled].
 func (p *Pipeline) Try() bool {
+	if p.repeated {
+		return true
+	}
 	if p.check(&p.next, none) != none {
 		return false
 	}
@@ -106,6 +115,9 @@ func (p *Pipeline) Try() bool {
 
 // Do implements [conn.Service].
 func (p *Pipeline) Do() {
+	if p.repeated {
+		return
+	}
 	cmd := &p.next
 	if p.executor.popping && !p.continuesPops(cmd) {
 		p.executor.endPops()
@@ -136,12 +148,12 @@ func (p *Pipeline) Do() {
 // WantsMore implements [conn.Polled]. Writes gain, because a batch shares one fsync. A plain trial may yet become one.
 func (p *Pipeline) WantsMore() bool {
 	b := &p.executor.batch
-	return len(b.reqs) > 0 && len(b.reqs) < maxBatch && (b.kind == writes || b.kind == forwards || b.idleKind != 0 || b.refusable)
+	return len(b.reqs) > 0 && b.size() < maxBatch && (b.kind == writes || b.kind == forwards || b.idleKind != 0 || b.refusable)
 }
 
 // Batch implements [conn.Polled].
 func (p *Pipeline) Batch() (commands int, submit node.Input) {
-	return len(p.executor.batch.reqs), p.executor.submit[0]
+	return p.executor.batch.size(), p.executor.submit[0]
 }
 
 // Finish implements [conn.Service].
@@ -200,6 +212,7 @@ func (p *Pipeline) runHandler(cmd *command.Command) {
 	} else if isTime {
 		p.replies.early.lastTime = time.Now().UnixMicro()
 	}
+	p.executor.batch.endRepeats()
 	p.log.trace(cmd)
 	p.forgetToldRole()
 	p.session.Show()

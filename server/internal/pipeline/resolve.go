@@ -112,8 +112,9 @@ func (r *resolver) resolve(cmd *command.Command, table *command.Table, args [][]
 	r.noteSource(cmd)
 	req.Caching = r.session.State.Tracking.Caching
 	counted := cmp.Or(cmd.Spec, cmd.Named)
-	if req.Spec != nil && req.Spec != cmd.Named {
-		counted = req.Spec // the command inside DISKV.ONCE or DISKV.DB
+	req.Wrapped = req.Spec != nil && req.Spec != cmd.Named
+	if req.Wrapped {
+		counted = req.Spec
 	}
 	req.Stats, req.Begun = r.member.Metrics.Command(counted), r.conn.Now()
 }

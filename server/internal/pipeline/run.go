@@ -22,6 +22,7 @@ func (b *batch) submit(r *replica.Replica) {
 	b.replyBytes, b.writeBytes = 0, 0
 	b.conn.CloseIfGivenUp(b.hasOperations())
 	if b.killed() { // while the batch was on its way, or parked
+		b.expand()
 		b.usePart(0)
 		b.wake(0)
 		return
@@ -82,15 +83,23 @@ func (b *batch) fillRun(r *replica.Replica, part []request) {
 	run.Terms.Client = b.sender
 	run.Terms.Ordered = b.ordered
 	if part[len(part)-1].Behind > 0 {
-		run.Before = func(t replica.Token) { t.(*request).ranAt = node.StoreOf(r).Date() }
+		run.Before = func(t replica.Token) {
+			if req, ok := t.(*request); ok {
+				req.ranAt = node.StoreOf(r).Date()
+			}
+		}
 	}
-	run.Steps = slices.Grow(run.Steps, len(part))
+	run.Steps = slices.Grow(run.Steps, len(part)+len(b.repeats))
 	for i := range part {
 		if req := &part[i]; req.isMessage() {
 			req.outcome = replica.Deferred
 		} else {
 			run.Steps = append(run.Steps, replica.Step{Command: req.Encoded, Token: req, Way: b.wayOf(req)})
 		}
+	}
+	for i := range b.repeats {
+		r := &b.repeats[i]
+		run.Steps = append(run.Steps, replica.Step{Command: r.encoded, Token: r, Way: b.wayOf(r.request)})
 	}
 }
 
@@ -125,11 +134,20 @@ func (c *client) readsHere(keyed bool) bool {
 // Finish takes the outcome of the run, and resumes the client.
 func (b *batch) Finish(last replica.Reply) {
 	b.run.End(last)
+	if len(b.repeats) > 0 && !b.hasPlainReplies() {
+		b.expand()
+	}
 	var slot paxos.Slot
-	for i := range b.run.Steps {
-		step := &b.run.Steps[i]
-		step.Token.(*request).finish(step)
-		slot = max(slot, step.Slot)
+	steps := b.run.Steps
+	for i := range b.submitted {
+		if req := &b.reqs[i]; !req.isMessage() {
+			req.finish(&steps[0])
+			slot = max(slot, steps[0].Slot)
+			steps = steps[1:]
+		}
+	}
+	for i := range steps {
+		b.replyBytes += len(steps[i].Reply)
 	}
 	b.wake(slot)
 }
@@ -140,7 +158,7 @@ func (b *batch) wake(slot paxos.Slot) {
 	b.closeWindow()
 	if b.kind <= staleReads && b.submitted > 0 {
 		b.hasRead = true
-		b.usualReply = b.replyBytes / b.submitted
+		b.usualReply = b.replyBytes / (b.submitted + len(b.repeats))
 		if b.usualReply >= conn.FlushBytes {
 			b.usualReply = 0
 		}

@@ -79,6 +79,7 @@ func withoutRefusalTrials(reqs []command.Request) {
 
 // rest returns the remaining requests, none of which has had an effect.
 func (b *batch) rest() []command.Request {
+	b.expand()
 	rest := make([]command.Request, len(b.reqs))
 	for i := range b.reqs {
 		rest[i] = b.reqs[i].Request
@@ -95,6 +96,7 @@ func (b *batch) rest() []command.Request {
 // during the trial holds these requests like new ones.
 func (e *executor) executeAgain(reqs []command.Request) {
 	defer e.replies.resume(e.replies.mute)
+	defer e.batch.endRepeats() // a handler may have run since these requests arrived
 	early := &e.replies.early
 	defer func(all int) { early.due = all }(early.due)
 	for i := range reqs {

@@ -75,6 +75,7 @@ func (u *unsentReplies) park(b *batch) {
 		u.parked = append(u.parked, b)
 		return
 	}
+	b.expand()
 	first := &b.usePart(1)[0]
 	first.outcome = replica.Done
 	first.reply = writeLacksMemory

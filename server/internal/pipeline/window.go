@@ -100,7 +100,7 @@ func (b *batch) reserve(bytes int64) {
 func (b *batch) chooseBound(part []request, hasRiders bool) {
 	w := &b.window
 	w.open = true
-	if len(part) > 1 || part[0].OnlyReads() { // a single write needs none
+	if len(part)+len(b.repeats) > 1 || part[0].OnlyReads() { // a single write needs none
 		bound := b.reserveBound(hasRiders)
 		b.allow.Bytes = int(bound)
 		b.run.Terms.Bound = uint32(bound)

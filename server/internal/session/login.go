@@ -123,7 +123,7 @@ func (s *Session) UpdateRights() {
 func (s *Session) Permits(cmd *command.Command) bool {
 	l := &s.login
 	switch {
-	case l.roster != s.realm.Users.Roster() || s.unconfirmed.Load() != nil || cmd.Internal():
+	case s.needsReview() || cmd.Internal():
 		return false
 	case l.free:
 		return true
@@ -133,6 +133,14 @@ func (s *Session) Permits(cmd *command.Command) bool {
 		return false
 	}
 	return cmd.Check(l.user, pollerWork).Reason == acl.Allowed
+}
+
+// PermitsAll reports whether [Session.Permits] holds for each command that is not internal.
+func (s *Session) PermitsAll() bool { return s.login.free && !s.needsReview() }
+
+// needsReview reports whether the user's rights may have changed.
+func (s *Session) needsReview() bool {
+	return s.login.roster != s.realm.Users.Roster() || s.unconfirmed.Load() != nil
 }
 
 // Authorize gives a command a refusal unless the client may send it.

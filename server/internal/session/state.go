@@ -6,8 +6,8 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/kv"
 	"diskv/server/internal/clientlist"
-	"diskv/server/internal/command"
 	"diskv/server/internal/pubsub"
+	"diskv/server/monitor"
 )
 
 // State holds the settings of a connection that commands have changed. Other goroutines see them after [Session.Show].
@@ -66,9 +66,9 @@ func (s *Session) Show() {
 }
 
 // ShowCommand shows a command as the client's last one. Pollers call it, so it must not block.
-func (s *Session) ShowCommand(cmd *command.Command) {
-	if s.last.Load() != cmd.Request.Stats {
-		s.last.Store(cmd.Request.Stats)
+func (s *Session) ShowCommand(of *monitor.CommandStats) {
+	if s.last.Load() != of {
+		s.last.Store(of)
 	}
 }
 
