@@ -119,6 +119,8 @@ type Replica struct {
 
 	verification verification
 
+	chores chores
+
 	leading    bool // as of the last input
 	leader     paxos.ReplicaID
 	hasLeader  bool
@@ -359,6 +361,7 @@ func (r *Replica) updateRole() {
 	id, ok := r.core.LeaderID()
 	if ok != r.hasLeader || ok && id != r.leader {
 		r.hasLeader, r.leader = ok, id
+		r.chores.unsettle(r.now.Mono)
 		if ok {
 			r.leaderChanges++
 			r.out.event("group has a leader", "leader", id, "ballot", r.core.Promised().String())
@@ -375,6 +378,7 @@ func (r *Replica) updateRole() {
 		return
 	}
 	r.leading = leading
+	r.chores.unsettle(r.now.Mono)
 	if leading {
 		if down := r.clock.Lead(logclock.Reading(r.now), r.core.Promised()); down > 0 {
 			r.out.event(EventWallClocks, "time", down.String())

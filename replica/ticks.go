@@ -5,6 +5,28 @@ import "time"
 // A replica has no timers: every timeout is a comparison in Tick. Frequent ticks would keep an idle member's
 // processor awake, and rare ones would delay requests. So the replica tells its driver when it needs the next one.
 
+const (
+	// choreInterval is the least time between two runs of the chores. A busy member has a round for nearly each message.
+	choreInterval = 2 * time.Millisecond
+	// settlingTime follows a change of the leader. A new one proposes its level and its options step by step, so each round does the chores.
+	settlingTime = time.Second
+)
+
+// chores tells when the regular tasks are due.
+type chores struct{ next, settledAt time.Duration }
+
+// begin reports whether they are due, and notes that they are done.
+func (c *chores) begin(now time.Duration) (due bool) {
+	due = now >= c.next || now < c.settledAt
+	if due {
+		c.next = now + choreInterval
+	}
+	return due
+}
+
+// unsettle follows a change of the leader.
+func (c *chores) unsettle(now time.Duration) { c.settledAt = now + settlingTime }
+
 // Tick sets the time. The driver must call it before every other input.
 func (r *Replica) Tick(now Time) {
 	passed := now.Mono - r.now.Mono
@@ -13,30 +35,39 @@ func (r *Replica) Tick(now Time) {
 		r.tickForming()
 		return
 	}
+	r.values.fetcher.Now = now.Mono
 	r.watchClock()
 	r.core.Tick(now.Mono)
 	r.updateRole()
+	if due := r.chores.begin(now.Mono); due {
+		r.doChores(passed)
+	}
+	r.tickSnapshots()
+	r.tickClock()
+	r.tickReports()
+}
+
+// doChores does the regular tasks that can wait for some milliseconds. A tick precedes the inputs of its round, so none of them
+// can answer an input before the next tick anyway.
+func (r *Replica) doChores(sinceLastTick time.Duration) {
 	r.tickValues()
 	r.tickBusy()
-	r.expireRequests(passed)
+	r.expireRequests(sinceLastTick)
 	r.measurePace()
 	r.tickSender()
 	r.tickIntake()
 	r.tickReads()
 	r.tickSharing()
-	r.tickSnapshots()
 	r.tickReceipts()
 	r.tickRecovery()
-	r.rollbackDetector.tick(now.Mono, r.others(), r.leading, r.core.Applied())
-	r.tickClock()
-	r.tickReports()
+	r.rollbackDetector.tick(r.now.Mono, r.others(), r.leading, r.core.Applied())
 	r.tickLevels()
 	r.tickProfiles()
 	r.tickMembers()
 	r.tickDigests()
-	r.appliedHistory.tick(now.Mono, r.core.Applied())
+	r.appliedHistory.tick(r.now.Mono, r.core.Applied())
 	if r.opts.ProbesDisk {
-		if r.disk.beginProbe(now.Mono) {
+		if r.disk.beginProbe(r.now.Mono) {
 			r.out.ProbeDisk = true
 		}
 	}

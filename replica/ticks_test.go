@@ -60,3 +60,25 @@ func TestIdleFollowersElectInTime(t *testing.T) {
 	g.runAsAsked(600 * time.Millisecond) // two election timeouts
 	require.NotNil(t, g.leader())
 }
+
+func TestChoresWaitForTheirTimeOrForAnotherLeader(t *testing.T) {
+	g := formed(t, 3, Options{})
+	g.runAsAsked(settlingTime)
+	old := g.leader()
+	tickAfter := func(d time.Duration) (didChores bool) {
+		g.now += d
+		old.r.Tick(old.time())
+		old.carryOut()
+		return old.r.chores.next == old.time().Mono+choreInterval
+	}
+	require.True(t, tickAfter(choreInterval))
+	require.False(t, tickAfter(choreInterval/2))
+	require.True(t, tickAfter(choreInterval/2))
+
+	old.r.core.TransferLeadership()
+	old.carryOut()
+	g.settle()
+	require.NotSame(t, old, g.leader())
+	require.True(t, tickAfter(time.Microsecond))
+	require.True(t, tickAfter(time.Microsecond), "the group has not settled")
+}

@@ -413,7 +413,6 @@ func (r *Replica) RepairValue(f *cold.Fetch, deliver func(value []byte)) {
 // tickValues does what the condition of the value files asks of the member.
 func (r *Replica) tickValues() {
 	v, now := &r.values, r.now.Mono
-	v.fetcher.Now = now
 	v.fetcher.Peers = r.Members().Voters.Without(r.id.Index)
 	v.fetcher.Learners = r.others() &^ v.fetcher.Peers
 	v.fetcher.Patience = 2 * r.opts.electionTimeout()
