@@ -449,6 +449,10 @@ func (r *Replica) Output() Output {
 // turn lets the machine work, and passes the waiting requests to the core.
 func (r *Replica) turn() error {
 	r.exec.left = r.opts.TurnWork
+	if r.logsFirst() {
+		r.exec.left = 0
+	}
+	r.exec.rested = r.exec.left == 0
 	r.answerReadIndexRequests()
 	r.relay()
 	r.takeIntake()
@@ -508,6 +512,7 @@ func (r *Replica) takeReady(rd paxos.Ready) {
 		r.diskReports.logged(r.commitKept, rd.Sync)
 		r.disk.logged(r.now.Mono, rd.Sync)
 	}
+	r.exec.recorded = r.core.Last()
 	r.out.Sync = rd.Sync
 	r.stampPromises(rd.Messages)
 	r.stampPromises(rd.AfterSync)

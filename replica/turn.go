@@ -27,6 +27,9 @@ type execution struct {
 
 	reader batchReader // owns the commands of batch
 
+	recorded paxos.Slot // the last slot as of the last output
+	rested   bool       // the last turn has done no work; see [Replica.logsFirst]
+
 	paused    bool // within a command or a query; see pause.go
 	congested bool // see [Replica.Congest]
 	vacant    bool // the state is dropped; see install.go
@@ -57,6 +60,19 @@ const workCall = 128
 func (x *execution) charge(counted int64) int64 {
 	x.left -= workCall + counted
 	return workCall + counted
+}
+
+// longEntry is the size in bytes from which an entry takes longer to apply than a further round of the driver.
+const longEntry = 1 << 10
+
+// logsFirst reports whether a follower leaves its work to the next turn. It usually learns that a slot is chosen from the message
+// with the next one. The leader waits for the fsync of that one, so the follower applies the earlier slot meanwhile.
+func (r *Replica) logsFirst() bool {
+	if r.leading || r.exec.rested || r.core.Last() <= r.exec.recorded {
+		return false
+	}
+	e, chosen := r.nextEntry()
+	return chosen && len(e.Value) >= longEntry
 }
 
 // nextEntry returns the entry that the machine applies now or next.

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 
@@ -152,7 +153,7 @@ func (n *Node) carryOut(out replica.Output) {
 		n.hooks.Decided(out.Decided, n.stopwatch.now)
 	}
 	if out.More {
-		n.Post(func(*replica.Replica) {}) // the next turn begins at once
+		n.Post(nextTurn(&out))
 	}
 	if out.Identity != nil {
 		n.storeIdentity(out.Identity)
@@ -172,6 +173,15 @@ func (n *Node) carryOut(out replica.Output) {
 		n.Fail(&LostDiskError{out.Lost})
 	}
 	n.logEvents(out.Events)
+}
+
+// nextTurn returns the input with which the next turn begins at once. The writer of the log goes first if it has got records. On busy
+// cores it would otherwise begin their fsync only after that turn.
+func nextTurn(out *replica.Output) Input {
+	if len(out.Records) > 0 {
+		return func(*replica.Replica) { runtime.Gosched() }
+	}
+	return func(*replica.Replica) {}
 }
 
 func (n *Node) logEvents(events []replica.Event) {

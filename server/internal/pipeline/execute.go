@@ -300,7 +300,7 @@ func (e *executor) awaitBatch() bool {
 		late = time.After(pushPatience)
 		defer e.out.TakeBack()
 	}
-	if !e.member.Node.Post(e.submit[:]...) {
+	if !e.member.Node.Run(e.submit[:]...) {
 		return false
 	}
 	for outage := e.member.Pool.Outage(); ; {

@@ -42,6 +42,7 @@ import (
 // Node is the event loop of the member. [node.Node] describes the methods.
 type Node interface {
 	Post(...node.Input) bool
+	Run(...node.Input) bool
 	Do(func(*replica.Replica)) error
 	DoBetweenCommands(func(*replica.Replica)) error
 	Done() <-chan struct{}

@@ -236,7 +236,7 @@ func TestNoWriteFollowsAnInvitationToRetry(t *testing.T) {
 // endingNode takes a batch, and ends before it runs.
 type endingNode struct{ worldNode }
 
-func (endingNode) Post(...node.Input) bool { return true }
+func (endingNode) Run(...node.Input) bool { return true }
 
 func (endingNode) Done() <-chan struct{} {
 	done := make(chan struct{})

@@ -33,7 +33,7 @@ func (*trialLoop) Done() <-chan struct{} { return nil }
 // DoBetweenCommands runs nothing, so the screen of a low disk refuses no write.
 func (*trialLoop) DoBetweenCommands(func(*replica.Replica)) error { return nil }
 
-func (l *trialLoop) Post(...node.Input) bool {
+func (l *trialLoop) Run(...node.Input) bool {
 	b, outcome := &l.executor.batch, replica.Done
 	for i := range b.reqs {
 		req := &b.reqs[i]
