@@ -45,7 +45,6 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 	s.stall.work = 0
 	s.pipeline = pipelineOrder{}
 	s.caches.prefetch.results.forget()
-	s.caches.reads.forget()
 	elapsed := time.Duration(max(logTime-s.logTime, 0))
 	s.logTime = max(s.logTime, logTime)
 	if s.feed.On() {
@@ -77,7 +76,6 @@ func (s *Store) Begin(slot uint64, logTime int64) {
 // such a command without a reply if it is not the origin's next one. From level 0.8 on, it may be a step
 // of a run. See also [Store.Stalled].
 func (s *Store) Apply(dst, encoded []byte) []byte {
-	s.caches.reads.forget()
 	s.appliedInBatch++
 	s.lowDisk.RecordCommand(len(encoded))
 	if s.Stalled() != 0 {
@@ -154,7 +152,7 @@ func (s *Store) applyFromMember(dst, encoded []byte) []byte {
 	default:
 		return s.options.Apply(dst, encoded)
 	}
-	s.plan.current = false
+	s.replan()
 	if refusal != "" {
 		return resp.AppendError(dst, refusal)
 	}

@@ -61,6 +61,7 @@ func (s *Store) replan() {
 		s.install(states)
 	}
 	s.plan.current = true
+	s.caches.reads.forget()
 }
 
 // install puts the guards and the observers of some states into the plan. The order of the guards belongs to the log format.

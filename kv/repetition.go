@@ -22,7 +22,7 @@ func (p *Prepared) IsRepeatedBy(args [][]byte) bool {
 		return false
 	}
 	s := p.spec
-	return s == p.Spec && s != nil && command.HasOneKey(s) && s.Flags&unrepeatable == 0 && !p.Command.Session.IsValid()
+	return s == p.Spec && s != nil && command.HasOneKey(s) && s.Flags&unrepeatable == 0
 }
 
 // AcceptsRepetition reports whether the arguments of a repetition are valid, and p is true of it apart from the key and the shard.

@@ -11,9 +11,9 @@ import (
 	"diskv/kv/internal/work"
 )
 
-// The checks and the commit around a GET cost three times as much as the GET. But most checks depend only on the state
+// The checks and the commit around a GET cost three times as much as the GET. But most checks depend only on the plan
 // and on the head of a query: its database, user and options, the name, and the number of arguments. So when the
-// full path has answered a plain read, the store keeps its call as a template until the next change of the state.
+// full path has answered a plain read, the store keeps its call as a template until it renews the plan (plan.go).
 //
 // A query with the same head takes the short path. That path checks only the key, runs the same function of the
 // command, and has nothing to commit. It never refuses a read, and never makes one wait. It leaves both to the full path.
@@ -32,11 +32,11 @@ type readTemplate struct {
 // readTemplates holds the templates of the latest plain reads.
 type readTemplates struct {
 	list  [8]readTemplate
-	added int                  // since the last change of the state
+	added int                  // since the last plan
 	args  [maxPlainArgs][]byte // of the running read
 }
 
-// forget drops the templates. It precedes each change of the state.
+// forget drops the templates. It follows each change of a fact in the plan.
 func (ts *readTemplates) forget() { ts.added = 0 }
 
 // isPlainRead reports whether a read that could run on a view may become a template. c has run it.

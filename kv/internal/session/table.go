@@ -89,7 +89,7 @@ func newTree() ordered.Tree[Session] {
 }
 
 // Table holds the sessions of a group. Each argument now is the log time in ms. A method that changes
-// the table returns the growth of [Table.Bytes], and as due the result of [Table.NextEnd].
+// the table returns the growth of [Table.Bytes], and as due the result of [Table.NextEnd] if that may have become earlier.
 //
 // Sessions expire in session time, which is log time plus an offset. It continues when a shard moves: a
 // group is never behind the groups that gave it shards. Otherwise it would repeat operations that they
@@ -107,6 +107,8 @@ type Table struct {
 	offset int64                     // ms: session time minus log time
 	bytes  int64
 	usage  usage
+	// recent is a copy of the session that was stored last, which the next operation of a round needs. It is zero after any removal.
+	recent Session
 }
 
 // NewTable returns an empty table.
@@ -189,7 +191,10 @@ func (t *Table) admit(id ID, seq uint64, owner string, now int64, inRound bool) 
 	if int64(id.birth) > now+maxAhead.Milliseconds() {
 		return op, nil, fmt.Sprintf("%s session %s was created more than %s ahead of the group's time", CodeInvalid, id, maxAhead)
 	}
-	last, known := ordered.Of(t.all).Get(Session{ID: id})
+	last, known := t.recent, true
+	if last.ID != id {
+		last, known = ordered.Of(t.all).Get(Session{ID: id})
+	}
 	owner = cmp.Or(owner, last.Owner)
 	switch {
 	case !known:
@@ -231,6 +236,9 @@ func (t *Table) Record(op Operation, in shard.ID, effect Effect, reply []byte, n
 		e.Reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	t.remember(e)
+	if op.known { // no session has begun
+		return t.bytes - before, math.MaxInt64
+	}
 	return t.change(before)
 }
 
@@ -246,6 +254,7 @@ func (t *Table) Merge(e Session, now int64) (grown, due int64) {
 
 // remember stores a session and replaces its previous state.
 func (t *Table) remember(e Session) {
+	t.recent = e
 	old, replaced := ordered.Of(t.all).ReplaceOrInsert(e)
 	if replaced {
 		t.uncount(&old)
@@ -268,6 +277,7 @@ func (t *Table) remember(e Session) {
 }
 
 func (t *Table) forget(id ID) {
+	t.recent = Session{}
 	if id == t.mark {
 		t.mark, t.closed = ID{}, 0
 	}

@@ -80,11 +80,13 @@ func (p *Pipeline) Replies() *Replies { return p.replies }
 // Take implements [conn.Service].
 func (p *Pipeline) Take(args [][]byte, err error) {
 	p.err = err
-	p.repeated = err == nil && p.tryRepeat(args)
-	if p.repeated {
-		return
-	}
+	p.repeated = false
 	if err == nil {
+		args = p.resolver.begin(args)
+		p.repeated = p.tryRepeat(args)
+		if p.repeated {
+			return
+		}
 		p.resolver.resolveInput(&p.next, args)
 	}
 	if p.session.Relay {

@@ -102,3 +102,18 @@ func (b *batch) hasOperations() bool {
 	}
 	return false
 }
+
+// continues reports whether the prefix of the present command asks for no more than that of an earlier request: a further
+// operation in the middle of the same round, or none.
+func (r *resolver) continues(earlier *command.Request) bool {
+	p := &r.prefix
+	switch {
+	case !r.session.Relay:
+		return true
+	case p.Resumes || p.Vital || p.Follows || p.Fresh || p.Millis != 0 || p.Turn.Publisher != 0:
+		return false
+	case p.Seq == 0:
+		return !earlier.Write
+	}
+	return earlier.Followed && earlier.Round == r.rounds+1
+}

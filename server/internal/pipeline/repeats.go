@@ -17,7 +17,8 @@ import (
 // its model, joins the run as a bare step: the checks that the model has passed hold for it too.
 //
 // A repeat has no rule of its own. As soon as anything but a small, successful reply happens to the batch, [batch.expand] makes a
-// request of each repeat, and these take the way of all others.
+// request of each repeat, and these take the way of all others. An operation of a proxy, and a command among riders, get their
+// request at once.
 //
 // Invariants:
 //  1. The repeats of a batch follow all its requests, which are of one kind.
@@ -45,20 +46,19 @@ const (
 // size returns the number of commands in the batch.
 func (b *batch) size() int { return len(b.reqs) + len(b.repeats) }
 
-// takesRepeats reports whether the batch that begins now may have repeats. The connection of a member or a proxy names the user and
-// the session with each command.
+// takesRepeats reports whether the batch that begins now may have repeats. The connection of a member names the user with each command.
 func (b *batch) takesRepeats() bool {
-	s := b.session
-	return b.kind <= writes && !b.listens && !b.screened && !s.Relay && !s.Forwarded
+	return b.kind <= writes && !b.listens && !b.screened && !b.session.Forwarded
 }
 
 // modelFor returns the request that a command repeats, or nil.
-func (b *batch) modelFor(args [][]byte) *request {
-	if !b.repeatable || b.mixed {
+func (p *Pipeline) modelFor(args [][]byte) *request {
+	b := &p.executor.batch
+	if !b.repeatable {
 		return nil
 	}
 	for i := len(b.reqs) - 1; i >= max(len(b.reqs)-maxModels, 0); i-- {
-		if req := &b.reqs[i]; req.IsRepeatedBy(args) && req.isOrdinary() {
+		if req := &b.reqs[i]; req.IsRepeatedBy(args) && req.isOrdinary() && p.resolver.continues(&req.Request) {
 			return req
 		}
 	}
@@ -79,22 +79,40 @@ func (req *request) isOrdinary() bool {
 // tryRepeat adds a command to the open batch if it is a repeat. Pollers call it.
 func (p *Pipeline) tryRepeat(args [][]byte) (added bool) {
 	b := &p.executor.batch
-	model := b.modelFor(args)
-	if model == nil || !p.factsHold(model, args) {
+	model := p.modelFor(args)
+	if model == nil || !p.factsHold(model, args) || !b.accepts(model, args) {
 		return false
 	}
-	size := resp.CommandSize(args)
-	if size > maxRepeatBytes || b.size() >= maxBatch || b.bytes+size > maxBatchBytes {
+	if b.mixed || model.Command.Session.IsValid() {
+		added = p.addCopy(model, args)
+	} else {
+		added = b.addRepeat(model, args)
+	}
+	if !added {
 		return false
 	}
+	p.session.ShowCommand(model.Stats)
+	if p.member.HotKeys.Picks() {
+		p.member.HotKeys.Count(int(model.Command.DB), args[1:2])
+	}
+	return true
+}
+
+// accepts checks the arguments of a repeat.
+func (b *batch) accepts(model *request, args [][]byte) bool {
 	if b.scratch == nil {
 		b.scratch = scratches.Get().(*kv.Scratch)
 		b.scratch.Level = b.view.Level
 	}
-	if !b.scratch.AcceptsRepetition(&model.Prepared, args) {
+	return resp.CommandSize(args) <= maxRepeatBytes && b.scratch.AcceptsRepetition(&model.Prepared, args)
+}
+
+// addRepeat adds a bare step, unless the batch is full.
+func (b *batch) addRepeat(model *request, args [][]byte) (added bool) {
+	size := len(model.Encoded) + resp.CommandSize(args) // more than its encoding
+	if b.size() >= maxBatch || b.bytes+size > maxBatchBytes {
 		return false
 	}
-	size += len(model.Encoded) // so the sizes of their heads need no look
 	if grown := b.conn.GrowBatch(b.memoryWith(&model.Request, size)); !grown {
 		return false
 	}
@@ -103,11 +121,21 @@ func (p *Pipeline) tryRepeat(args [][]byte) (added bool) {
 	b.commands = model.AppendRepetition(b.commands, model.Encoded, args)
 	b.repeats = append(b.repeats, repeat{request: model, args: args, encoded: b.commands[start:]})
 	b.charged(&model.Request, len(b.commands)-start)
-	p.session.ShowCommand(model.Stats)
-	if p.member.HotKeys.Picks() {
-		p.member.HotKeys.Count(int(model.Command.DB), args[1:2])
-	}
 	return true
+}
+
+// addCopy adds a repeat as a request, unless it needs another batch.
+func (p *Pipeline) addCopy(model *request, args [][]byte) (added bool) {
+	req := model.Request
+	req.Repeat(args)
+	req.Encoded = nil
+	if req.Command.Session.IsValid() {
+		req.Command.Session = kv.SessionID{}
+		if refusal := p.resolver.number(&req, &p.resolver.prefix); refusal != "" {
+			return false
+		}
+	}
+	return p.executor.add(&req, model.kind)
 }
 
 // factsHold reports whether all that others may have changed since the checks of a model is still the same, and holds for another key.
@@ -180,7 +208,7 @@ func (b *batch) hasPlainReplies() bool {
 
 // answerRepeats appends the replies to the repeats of a batch whose requests have theirs, and counts them. Pollers call it.
 func (w *Replies) answerRepeats(b *batch, now time.Duration) {
-	if len(b.repeats) == 0 {
+	if len(b.repeats) == 0 || w.relayEnded() {
 		return
 	}
 	steps := b.run.Steps[len(b.run.Steps)-len(b.repeats):]

@@ -25,13 +25,18 @@ type resolver struct {
 	endsRound bool         // that command is the last write of one
 }
 
-// resolveInput is resolve for a command that the client has sent itself.
-func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
+// begin takes the next input of the client, and returns the command without its prefix.
+func (r *resolver) begin(args [][]byte) [][]byte {
 	args = r.cutPrefix(args)
 	if r.endsRound {
 		r.rounds++
 	}
 	r.endsRound = r.prefix.Fresh
+	return args
+}
+
+// resolveInput is resolve for the result of begin.
+func (r *resolver) resolveInput(cmd *command.Command, args [][]byte) {
 	prefix := &r.prefix
 	if r.session.Tx.Open {
 		prefix = nil // the step of EXEC takes it
