@@ -63,8 +63,6 @@ const (
 	MeasuredPrices = Second
 	// DigestOfResults adds a saved collection to the digest of the state, instead of each edit.
 	DigestOfResults = Second
-	// DigestOncePerSlot takes the sample of a large collection only at its first change in a slot.
-	DigestOncePerSlot = Eighth
 	// PaidComparisons makes a command pay for comparing a string with an argument.
 	PaidComparisons = Second
 )

@@ -357,12 +357,7 @@ func (v *Collection) digestResult() {
 	if !c.Has(release.DigestOfResults) {
 		return
 	}
-	again := v.stored != keyspace.Item{} && v.stored.Changed() == c.Space.Slot && v.Len() > fewEntries && c.Has(release.DigestOncePerSlot)
-	if again { // the sample would be nearly the same as before, and costs a tenth of a push
-		c.Space.AddEffect(uint64(v.Len()))
-	} else {
-		c.Space.AddEntriesEffect(&v.Entries)
-	}
+	c.Space.AddEntriesEffect(&v.Entries)
 	if c.InScript {
 		for _, arg := range c.Args[1:] {
 			c.Space.AddEffect(keyspace.Checksum(nil, arg))
@@ -402,6 +397,3 @@ func (v *Collection) Sample(n int, count int64) (size int, indexes iter.Seq[int]
 		}
 	}
 }
-
-// fewEntries is the size up to which each change of a collection adds a sample to the digest. It belongs to the log format.
-const fewEntries = 128
