@@ -48,8 +48,17 @@ func (s *Store) rareStates() rareStates {
 	}
 }
 
-// replan renews the plan.
+// replan renews the plan after a fact may have changed.
 func (s *Store) replan() {
+	s.plan.current = false
+	s.fillPlan()
+}
+
+// fillPlan is replan for a query, which changes no fact.
+func (s *Store) fillPlan() {
+	if !s.plan.current {
+		s.caches.reads.forget()
+	}
 	p := &s.exec.Plan
 	p.Call.Level = s.level
 	p.Call.Log = s.now()
@@ -61,7 +70,6 @@ func (s *Store) replan() {
 		s.install(states)
 	}
 	s.plan.current = true
-	s.caches.reads.forget()
 }
 
 // install puts the guards and the observers of some states into the plan. The order of the guards belongs to the log format.

@@ -117,7 +117,7 @@ func (s *Store) query(r *reading, dst []byte, now int64, query []byte) (reply []
 	if err := cmd.Decode(query, s.level); err != nil {
 		return resp.AppendError(dst, "ERR malformed query: "+err.Error()), nil, true
 	}
-	s.replan()
+	s.fillPlan()
 	s.scripting.QueryTime = max(s.logTime, now)
 	a, refusal := s.admit(cmd)
 	if !a.Write && (a.Crossed || cmd.DB != 0) {

@@ -114,3 +114,20 @@ func TestShortPathAllocatesNothing(t *testing.T) {
 	require.True(t, done)
 	require.Equal(t, "$1\r\n2\r\n", string(reply))
 }
+
+func TestTemplatesOutlastOtherReadsAndWritesOfTheirSlot(t *testing.T) {
+	w := newWitness()
+	w.Begin(1, 0)
+	w.Apply(nil, encodeLine("SET a 1"))
+	get, hget := encodeLine("GET a"), encodeLine("HGET h f")
+	w.Ride(nil, get, ReadAllowance)
+	w.Ride(nil, hget, ReadAllowance)
+	w.Apply(nil, encodeLine("SET a 2"))
+	require.NotNil(t, w.caches.reads.match(get))
+	require.NotNil(t, w.caches.reads.match(hget))
+	reply, _ := w.Ride(nil, get, ReadAllowance)
+	require.Equal(t, "$1\r\n2\r\n", string(reply))
+
+	w.Begin(2, 0)
+	require.Nil(t, w.caches.reads.match(get))
+}
