@@ -3,8 +3,11 @@ package replica
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
+
+	"diskv/paxos"
 
 	"github.com/stretchr/testify/require"
 )
@@ -174,4 +177,37 @@ func TestRunnerContinuesAPausedCommandOrDropsIt(t *testing.T) {
 	require.NoError(t, n.resume(4))
 	n.close()
 	require.Equal(t, []bool{true, false}, outcomes)
+}
+
+func TestAFollowerLogsTheNextSlotBeforeItAppliesALongOne(t *testing.T) {
+	for size, logsFirst := range map[int]bool{1: false, longEntry: true} {
+		g := formed(t, 3, Options{})
+		leader, late := g.leader(), g.followers()[0]
+		leader.slow = true
+		leader.propose("set a " + strings.Repeat("v", size))
+		g.followers()[1].slow = true
+		g.settle()
+		before := late.r.Applied()
+
+		var held []paxos.Envelope
+		g.filter = func(e paxos.Envelope) bool {
+			if e.To == late.index {
+				held = append(held, e)
+			}
+			return e.To != late.index
+		}
+		leader.slow = false
+		g.followers()[1].slow = false
+		g.settle()
+		g.set("set b 1")
+		for _, e := range held {
+			late.r.Receive(e)
+		}
+		out := late.r.Output()
+		require.NotEmpty(t, out.Records)
+		require.Equal(t, logsFirst, out.More)
+		require.Equal(t, logsFirst, late.r.Applied() == before)
+		late.r.Output()
+		require.Greater(t, late.r.Applied(), before)
+	}
 }

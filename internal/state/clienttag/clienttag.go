@@ -2,7 +2,7 @@
 //
 // A table of connections in the state would save a few bytes, but it would need a write for each connection, a place in
 // snapshots, and a rule for the connections of a dead member. So each command carries its client, and is readable
-// without the log before it. Only the commands in one frame of a pipeline share a tag; see package origin.
+// without the log before it. Only the steps of a run share a tag; see package origin.
 package clienttag
 
 import "bytes"

@@ -76,6 +76,8 @@ type Command struct {
 	// Waiting marks an attempt of a blocking command. It skips sources of a wrong type, and its
 	// session does not remember a null.
 	Waiting bool
+	// The next four fields are encoded only below level 0.8. From then on the store takes them from the terms of the run.
+
 	// Follows marks a later write of a pipeline. It gets the error for a wrong shard if an earlier one has got it. It needs
 	// feature level 0.4.
 	Follows bool

@@ -145,10 +145,11 @@ type noReplicas struct{}
 func (noReplicas) Add(kv.Publication) {}
 func (noReplicas) Wanted() bool       { return false }
 
-// worldNode tells the Do of the node from that of the pipeline.
+// worldNode tells the methods of the node from those of the pipeline.
 type worldNode struct{ *world }
 
 func (worldNode) Do(func(*replica.Replica)) error { return node.ErrStopped }
+func (worldNode) Run(...node.Input) bool          { return false }
 
 // send handles commands, and leaves the last batch open.
 func (w *world) send(lines ...string) {
