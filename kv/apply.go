@@ -98,6 +98,9 @@ func (s *Store) Apply(dst, encoded []byte) []byte {
 	if s.observers.waiters.mayCatch() {
 		s.observers.waiters.catchEntries(s)
 	}
+	if s.observers.waiters.mayCountYields() {
+		s.observers.waiters.countYields(s)
+	}
 	s.values.Resume(outer)
 	return dst
 }

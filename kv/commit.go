@@ -16,7 +16,7 @@ func (s *Store) commit(a *exec.Request) {
 		if at := c.Before.Expiry(); c.Existed && at != 0 && at <= s.now() {
 			s.stats.expiredKeys++
 		}
-		s.observers.waiters.recordChange(c)
+		s.observers.waiters.recordChange(c, a != nil && a.MayGrow)
 		s.exec.Budget.Pass(work.Visit + len(c.Before.Key()))
 	}
 	if s.exec.Publisher.HasPending() {

@@ -18,8 +18,8 @@ import (
 // serves these clients before the rest returns: see [Waiters.Owes].
 //
 // Two differences from Redis remain. After SWAPDB, or a script that pushes to a key outside its KEYS, the next command of the pipeline
-// may run before the blocked pop. If a script or LMOVE names a key and pushes nothing, the next element of the pipeline may go to
-// the second client in the queue.
+// may run before the blocked pop. If a script or LMOVE pushes less than the leader has guessed, the next element of the pipeline may go
+// to a later client in the queue.
 //
 // This is no part of the state, and ends with its [replyCount].
 type owedKeys struct {

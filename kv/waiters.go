@@ -72,6 +72,7 @@ type waitQueue struct {
 	members, blocked int
 	claimed          int64  // total demand of the attempts
 	emptyAt          uint64 // serial of the last attempt that has found nothing
+	yields           yields
 }
 
 type databaseKey struct {
@@ -85,6 +86,7 @@ type awaitedKey struct {
 	queues  []*waitQueue
 	changed uint64 // serial of the last change
 	queued  bool   // in Waiters.pending
+	guessed bool   // the leader has guessed the elements of a script for it
 }
 
 // Waiters holds the blocked commands of a leader. It is no part of the state. It only decides
@@ -112,6 +114,7 @@ type Waiters struct {
 	newTree, newRiders func() ordered.Tree[*Waiter]
 	newestSlot         uint64 // of any store so far
 	catches            catches
+	scripted           []*awaitedKey // guessed ones that the present script has changed
 
 	ticket       int64
 	serial       uint64
@@ -353,7 +356,7 @@ func (ws *Waiters) empty() bool { return ws == nil || len(ws.keys) == 0 }
 func (ws *Waiters) nearby(id shard.ID) *int32 { return &ws.byShard[int(id)%len(ws.byShard)] }
 
 // recordChange takes a change of a successful command.
-func (ws *Waiters) recordChange(c *keyspace.Change) {
+func (ws *Waiters) recordChange(c *keyspace.Change, byScript bool) {
 	switch {
 	case ws.empty():
 	case c.Vacated != nil:
@@ -363,6 +366,9 @@ func (ws *Waiters) recordChange(c *keyspace.Change) {
 			k.changed = ws.nextSerial()
 			ws.review(k)
 			ws.catches.noteFed(k)
+			if byScript && k.guessed {
+				ws.scripted = append(ws.scripted, k)
+			}
 		}
 	}
 }

@@ -21,6 +21,8 @@ type push struct {
 	kind    Type // has no meaning in a guess
 	count   int64
 	guessed bool
+	// byScript means that the [yields] of a queue may raise the count.
+	byScript bool
 }
 
 // Proposed follows the proposal of each other write. It attempts waiters in the same slot,
@@ -44,10 +46,15 @@ func (ws *Waiters) servePush(f push) {
 	if k == nil || ws.effort >= stepBytes {
 		return
 	}
+	k.guessed = k.guessed || f.byScript
 	earlier := len(ws.chosen)
 	for _, l := range slices.Clone(k.queues) {
 		ws.effort++
-		if (f.guessed || l.kind == f.kind) && !l.shared {
+		switch {
+		case l.shared:
+		case f.byScript:
+			ws.serve(l, max(f.count, l.yields.most()))
+		case f.guessed || l.kind == f.kind:
 			ws.serve(l, f.count)
 		}
 	}
@@ -95,7 +102,7 @@ func appendPushesOf(dst []push, db uint8, s *Spec, args [][]byte) []push {
 		return append(dst, push{db: db, key: args[1], kind: kind, count: elementsAmong(kind, len(args)-2)})
 	case s.RunsScript():
 		for i := range command.KeyPositions(s, args) {
-			dst = append(dst, push{db: db, key: args[i], count: 1, guessed: true})
+			dst = append(dst, push{db: db, key: args[i], count: 1, guessed: true, byScript: true})
 		}
 		return dst
 	}

@@ -233,3 +233,28 @@ func TestOthersWaitGoldenBytes(t *testing.T) {
 		require.True(t, strings.HasPrefix(string(l.store.Apply(nil, golden)), want), level)
 	}
 }
+
+func TestTheLeaderGuessesWhatTheLastScriptsHavePushed(t *testing.T) {
+	l := newLeaderAt(t, release.Current)
+	states := l.block(strings.Repeat(";BLPOP k 0", 30)[1:])
+	push := func(elements ...string) string {
+		var lines []string
+		for _, some := range elements {
+			lines = append(lines, pushToKey+" "+some)
+		}
+		replies := l.proposePipeline(append(lines, "LLEN k")...)
+		l.settle()
+		return strings.Join(replies, ";")
+	}
+	require.Equal(t, "7;SENT BACK;SENT BACK", push("a b c", "d e f"))
+	require.Equal(t, "7;7;0", push("d e f", "g h i"))
+	require.Regexp(t, "^k a;k b;k c;k d;k e;k f;k g;k h;k i;blocked", states())
+	require.Equal(t, "7;7;7;0", push("j", "k l", "m n o"), "a high guess sends nothing back")
+
+	for range 8 {
+		push("p")
+	}
+	l.attempts = 0
+	push("q")
+	require.Equal(t, 1, l.attempts)
+}
