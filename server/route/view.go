@@ -161,6 +161,9 @@ func (v *View) ForwardsToGroups() bool {
 // Serves reports whether this member's group serves a shard.
 func (v *View) Serves(id shard.ID) bool { return v.shards == nil || v.shards[id].Serves() }
 
+// ServesKey is [View.Serves] for the shard of a key.
+func (v *View) ServesKey(key []byte) bool { return v.shards == nil || v.Serves(shard.Of(key)) }
+
 // SharesShardChannels reports whether all groups get each shard message. The clients of a cluster that forwards cannot find
 // the group of a channel.
 func (v *View) SharesShardChannels() bool { return v.ClusterScope && v.Level >= release.ClusterForward }

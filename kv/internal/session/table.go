@@ -89,7 +89,7 @@ func newTree() ordered.Tree[Session] {
 }
 
 // Table holds the sessions of a group. Each argument now is the log time in ms. A method that changes
-// the table returns the growth of [Table.Bytes], and as due the result of [Table.NextEnd] if that may have become earlier.
+// the table returns the growth of [Table.Bytes], and as due the result of [Table.NextEnd].
 //
 // Sessions expire in session time, which is log time plus an offset. It continues when a shard moves: a
 // group is never behind the groups that gave it shards. Otherwise it would repeat operations that they
@@ -236,9 +236,6 @@ func (t *Table) Record(op Operation, in shard.ID, effect Effect, reply []byte, n
 		e.Reply = append(make([]byte, 0, len(reply)), reply...)
 	}
 	t.remember(e)
-	if op.known { // no session has begun
-		return t.bytes - before, math.MaxInt64
-	}
 	return t.change(before)
 }
 

@@ -176,6 +176,7 @@ func (b *batch) add(req *command.Request, kind batchKind) bool {
 	b.tracker = b.session.Tracker
 	b.charged(req, size)
 	b.held = min(b.held+held, maxHeld)
+	b.repeatable = b.repeatable && !b.endsWith(added)
 	return true
 }
 

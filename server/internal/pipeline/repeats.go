@@ -9,7 +9,6 @@ import (
 	"diskv/replica"
 	"diskv/server/internal/command"
 	"diskv/server/internal/conn"
-	"diskv/shard"
 )
 
 // To resolve, check, wrap and answer a command costs more than to execute most of them. But nearly all of that follows from the
@@ -80,7 +79,10 @@ func (req *request) isOrdinary() bool {
 func (p *Pipeline) tryRepeat(args [][]byte) (added bool) {
 	b := &p.executor.batch
 	model := p.modelFor(args)
-	if model == nil || !p.factsHold(model, args) || !b.accepts(model, args) {
+	if model == nil || resp.CommandSize(args) > maxRepeatBytes || !p.factsHold(model, args) {
+		return false
+	}
+	if valid := b.checkArguments(model, args); !valid {
 		return false
 	}
 	if b.mixed || model.Command.Session.IsValid() {
@@ -98,13 +100,13 @@ func (p *Pipeline) tryRepeat(args [][]byte) (added bool) {
 	return true
 }
 
-// accepts checks the arguments of a repeat.
-func (b *batch) accepts(model *request, args [][]byte) bool {
+// checkArguments checks the arguments of a repeat.
+func (b *batch) checkArguments(model *request, args [][]byte) (valid bool) {
 	if b.scratch == nil {
 		b.scratch = scratches.Get().(*kv.Scratch)
 		b.scratch.Level = b.view.Level
 	}
-	return resp.CommandSize(args) <= maxRepeatBytes && b.scratch.AcceptsRepetition(&model.Prepared, args)
+	return b.scratch.AcceptsRepetition(&model.Prepared, args)
 }
 
 // addRepeat adds a bare step, unless the batch is full.
@@ -144,7 +146,7 @@ func (p *Pipeline) factsHold(model *request, args [][]byte) bool {
 	switch {
 	case view != p.executor.batch.view || p.member.pause.Load() != nil || p.member.Monitors.Any():
 		return false
-	case p.replies.stop.IsActive() || view.Sharded() && !view.Serves(shard.Of(args[1])):
+	case p.replies.stop.IsActive() || !view.ServesKey(args[1]):
 		return false
 	case p.session.PermitsAll():
 		return true
