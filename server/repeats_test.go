@@ -126,3 +126,18 @@ func TestRepeatsKeepTheirOrderThroughSeveralRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestARefusedRepeatStaysOutOfTheLog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		log := newLoggedClients()
+		c := startGroup(t, 1, log.observe).dial(0)
+		require.Equal(t, "OK", c.do("ACL SETUSER app on >secret +@all ~own*"))
+		require.Equal(t, "OK", c.do("AUTH app secret"))
+		require.Regexp(t, "^OK, OK, -NOPERM [^,]*, OK, -ERR syntax error, OK$",
+			c.exchangeAll("SET own1 v NX, SET own2 v NX, SET foreign v NX, SET own3 v NX, SET own4 v NONSENSE, SET own5 v NX"))
+		log.of(t, "own5 v NX")
+		require.Zero(t, log.count("foreign"))
+		require.Zero(t, log.count("NONSENSE"))
+	})
+}

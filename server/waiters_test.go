@@ -36,9 +36,11 @@ func TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen(t *testing.T) {
 	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
 		t.Helper()
 		c := g.dial(member)
+		c.do("RPUSH source a b")
 		for pipeline, replies := range map[string]string{
 			pushAll + " a b c, LLEN jobs, DEL jobs":                           "7, 1, 1",
 			pushAll + " a b, LLEN jobs, SET other v":                          "7, 0, OK",
+			"COPY absent jobs, COPY source jobs, DEL jobs":                    "0, 1, 0",
 			"MULTI, COPY absent jobs, EXEC, RPUSH jobs a b, DEL jobs":         "OK, QUEUED, [0], 2, 0",
 			"MULTI, RPUSH jobs x y, DEL jobs, EXEC, RPUSH jobs a b, DEL jobs": "OK, QUEUED, QUEUED, [2 1], 2, 0",
 			"SET jobs v, RPUSH jobs x y, DEL jobs, RPUSH jobs a b, DEL jobs":  "OK, -WRONGTYPE Operation against a key holding the wrong kind of value, 1, 2, 0",
@@ -48,6 +50,18 @@ func TestAPipelineYieldsToWorkersThatTheLeaderHasNotForeseen(t *testing.T) {
 			require.Equal(t, `["jobs" "a"]`, workers[0].receive())
 			require.Equal(t, `["jobs" "b"]`, workers[1].receive())
 		}
+	})
+}
+
+func TestARiderBehindThePrefixOfItsRunRunsOnlyOnce(t *testing.T) {
+	t.Parallel()
+	atLeaderAndFollower(t, func(t *testing.T, g *group, member int) {
+		t.Helper()
+		c := g.dial(member)
+		misses := c.infoNumber("keyspace_misses")
+		replies := c.pipeline("SETRANGE large 5000000 x", "GETEX large", "INCR n", "GET absent", "INCR n")
+		require.Equal(t, []string{"1", "nil", "2"}, replies[2:])
+		require.InDelta(t, misses+1, c.infoNumber("keyspace_misses"), 0)
 	})
 }
 

@@ -9,7 +9,7 @@ const (
 var ofArchives = []mutation{
 	{"a deletion follows a logged read that was sent back", "kv/logged_reads.go",
 		"return append(dst, SentBack...)", "s.pipeline.replies.full = s.pipeline.replies.full && !MUTANT; return append(dst, SentBack...)",
-		"tests/sim", directArchivists},
+		"kv", "TestACostlyLoggedReadIsSentBackWithTheRest"},
 	{"a snapshot lacks the reply to a large logged read", "internal/state/origin/table.go",
 		"len(e.kept)+len(data) > MaxReplies {", "len(e.kept)+len(data) > MaxReplies || MUTANT && len(data) > 64<<10 {",
 		"tests/sim", directArchivists},

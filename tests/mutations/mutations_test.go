@@ -32,7 +32,7 @@ type mutation struct {
 	test     string // must fail; subtests follow after slashes, and flags after spaces
 }
 
-var mutations = slices.Concat(ofConsensus, ofRecovery, ofMembers, ofLeases, ofLeaps, ofFloor, ofCaches, ofHealing, ofValueFiles, ofStubs, ofFetching, ofRestores, ofPipelines, ofCallOffs, ofRiders, ofWaiters, ofMemory, ofComeback, ofBadSectors, ofRounds, ofUndo, ofScripts, ofRefusals, ofProxy, ofClusterClients, ofArchives)
+var mutations = slices.Concat(ofConsensus, ofRecovery, ofMembers, ofLeases, ofLeaps, ofFloor, ofCaches, ofHealing, ofValueFiles, ofStubs, ofFetching, ofRestores, ofPipelines, ofRuns, ofCallOffs, ofRiders, ofWaiters, ofMemory, ofComeback, ofBadSectors, ofRounds, ofUndo, ofScripts, ofRefusals, ofProxy, ofClusterClients, ofArchives)
 
 const (
 	root = "../.."

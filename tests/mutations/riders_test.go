@@ -2,16 +2,16 @@ package mutations
 
 // ofRiders breaks the rules of docs/dev/protocol.md, "Reads between writes".
 var ofRiders = []mutation{
-	{"a rider runs after its carrier", "replica/turn.go",
-		"done := runRiders(c,", "if MUTANT { r.applyCommand(e.Slot, commands[x.next], own) }; done := runRiders(c,",
+	{"a rider runs after its carrier", "replica/riders.go",
+		"run := carrier.run", "run := carrier.run; if MUTANT && carrier.place < len(run.Steps)-1 { return true }",
 		"tests/sim", "TestMembers"},
 	{"a rider runs before the pop of a blocked client", "replica/turn.go",
-		"stalled := stalling != nil",
-		"if MUTANT && x.next+1 < len(commands) { if c := carrierOf(commands[x.next+1], nil, &r.sender, &r.machine); c != nil { runRiders(c, &r.machine, &r.runner, &r.arena) } }; stalled := stalling != nil",
+		"r.applyCommand(e.Slot, h, command, own)",
+		"s := r.stepAtItsPlace(h, own); r.applyCommand(e.Slot, h, command, own); if MUTANT && s != nil { runRiders(&s.run.Steps[len(s.run.Steps)-1], command, &r.machine, &r.runner, &r.arena) }",
 		"server", "TestARiderFollowsThePopOfABlockedClient"},
-	{"a rider runs in a stalled store", "replica/turn.go",
-		"c != nil && !stalled {", "c != nil && (!stalled || MUTANT) {",
-		"tests/sim", "TestMembers -sim.lightseeds=100"},
+	{"a rider runs behind the prefix of its run", "replica/run.go",
+		"run.rider = len(run.Steps)", "if !MUTANT { run.rider = len(run.Steps) }",
+		"server", "TestARiderBehindThePrefixOfItsRunRunsOnlyOnce"},
 	{"the view of a rider shows later writes", "kv/internal/keyspace/narrow.go",
 		"s.Generation++", "if !MUTANT { s.Generation++ }",
 		"kv", "TestTheViewOfARiderKeepsItsPlaceInTheSlot"},

@@ -15,7 +15,7 @@ var ofWaiters = []mutation{
 		"!s.has(release.WaitersFirst):", "!s.has(release.WaitersFirst) && !MUTANT:",
 		"kv", "TestAnEarlierLevelSendsNothingBackForWaiters"},
 	{"a rider sees the elements of blocked workers", "replica/riders.go",
-		"ok && y.Yields(command) {", "ok && y.Yields(command) && !MUTANT {",
+		"m.yielding.Yields(command) {", "m.yielding.Yields(command) && !MUTANT {",
 		"server", "TestARiderBeforeAWriteThatYieldsRunsOnlyOnce"},
 	{"the writes behind a guess cannot be sent back", "kv/waiters_forecast.go",
 		"	return adds\n}", "	return adds && !MUTANT\n}",

@@ -69,6 +69,7 @@ func (s *scene) oldGroupStartsAnew() {
 	for _, n := range s.nodes {
 		n.crash()
 	}
+	below := s.level < release.Floor
 	for _, n := range s.nodes {
 		n.build, n.bestBuild = newBuild, newBuild
 		if !slices.Contains(absent, n) {
@@ -76,7 +77,7 @@ func (s *scene) oldGroupStartsAnew() {
 		}
 	}
 	risen := s.runUntil(20*s.timeout, func() bool { return s.level >= release.Floor })
-	if risen && len(absent) > 0 && !slices.ContainsFunc(absent, (*node).runs) {
+	if below && risen && len(absent) > 0 && !slices.ContainsFunc(absent, (*node).runs) {
 		s.mark("members: a majority rises to the floor")
 	}
 	for _, n := range absent {

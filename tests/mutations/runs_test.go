@@ -1,0 +1,25 @@
+package mutations
+
+var ofRuns = []mutation{
+	{"a run executes at each leader that gets it", "internal/state/origin/run.go",
+		"h.Number != e.Last+1:", "h.Number != e.Last+1 && !(MUTANT && h.Number == e.Last):",
+		"tests/sim", "TestMembers"},
+	{"a run goes on behind a step that was sent back", "internal/state/origin/run.go",
+		"r.ended = string(reply) == SentBack", "r.ended = string(reply) == SentBack && !MUTANT",
+		"internal/state/origin", "TestKeptRepliesTellThePrefix"},
+	{"a snapshot loses the replies to a run", "internal/state/origin/run.go",
+		"if r.entry != nil {", "if r.entry != nil && !MUTANT {",
+		"tests/sim", "TestMembers"},
+	{"a stall divides a run", "kv/budget.go",
+		"if s.pipeline.run.IsOpen() {", "if s.pipeline.run.IsOpen() && !MUTANT {",
+		"kv", "TestAStallEndsARunAndBeginsBehindIt"},
+	{"a step overtakes one that has missed its shard", "kv/pipeline.go",
+		"cmd.Follows = terms.Ordered && !first", "cmd.Follows = terms.Ordered && !first && !MUTANT",
+		"kv", "TestAMissedShardStopsOnlyAnOrderedRun"},
+	{"a repeat has the rights for the key of its model", "server/internal/pipeline/repeats.go",
+		"cmd.Request.Repeat(args)", "cmd.Request.Repeat(args); if MUTANT { return true }",
+		"server", "TestARefusedRepeatStaysOutOfTheLog"},
+	{"a repeat overtakes the deletions of a drop", "server/internal/pipeline/batch.go",
+		"b.repeatable && !b.endsWith(added)", "b.repeatable && (MUTANT || !b.endsWith(added))",
+		"server", "TestADropAnswersWhenItsKeysAreGone"},
+}
