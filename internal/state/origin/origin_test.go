@@ -137,6 +137,10 @@ func FuzzCut(f *testing.F) {
 	f.Add(goldenHead)
 	f.Fuzz(func(t *testing.T, command []byte) {
 		h, body, ok := origin.Cut(command)
+		if h.Step != 0 { // its head has no encoding of its own
+			require.Equal(t, command, origin.Replace(command, body))
+			return
+		}
 		if ok {
 			body = h.Append(nil, body)
 		}
