@@ -40,15 +40,20 @@ func (s *Scratch) AcceptsRepetition(p *Prepared, args [][]byte) bool {
 
 // AppendRepetition appends the encoding of a repetition, given that of p.
 func (p *Prepared) AppendRepetition(dst, encoded []byte, args [][]byte) []byte {
-	head := len(encoded)
-	for _, arg := range p.Command.Args[1:] {
-		head -= request.MinEncodedArg + len(arg)
-	}
-	dst = append(dst, encoded[:head]...)
+	dst = append(dst, headOf(encoded, p.Command.Args)...)
 	for _, arg := range args[1:] {
 		dst = wire.AppendBytes(dst, arg)
 	}
 	return dst
+}
+
+// headOf returns the encoding of a command without counts of subscribers, up to the first argument after the name.
+func headOf(encoded []byte, args [][]byte) []byte {
+	end := len(encoded)
+	for _, arg := range args[1:] {
+		end -= request.MinEncodedArg + len(arg)
+	}
+	return encoded[:end]
 }
 
 // Repeat turns p into an accepted repetition.

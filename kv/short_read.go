@@ -52,14 +52,10 @@ func (ts *readTemplates) add(query []byte, c *command.Call) {
 	if ts.match(query) != nil {
 		return
 	}
-	end := len(query)
-	for _, arg := range c.Args[1:] {
-		end -= request.MinEncodedArg + len(arg)
-	}
 	t := &ts.list[ts.added%len(ts.list)]
 	ts.added++
-	t.head = append(t.head[:0], query[:end]...)
-	t.name = t.head[end-len(c.Args[0]):]
+	t.head = append(t.head[:0], headOf(query, c.Args)...)
+	t.name = t.head[len(t.head)-len(c.Args[0]):]
 	t.args = len(c.Args)
 	t.call = *c
 	t.call.Args, t.call.Out = nil, nil
