@@ -3,8 +3,8 @@ package kv
 import "slices"
 
 // The arguments of a script do not tell how many elements it will push. If the leader guesses too few, the state sends back the rest
-// of the pipeline, which costs two fsyncs. A guess that is too high costs only an entry in the log. The scripts of one queue are
-// much alike, so the leader guesses the most that its last scripts have left there.
+// of the pipeline, which costs two fsyncs. A guess that is too high costs an entry in the log, and its waiter misses its turn in that
+// slot. The scripts of one queue are much alike, so the leader guesses the most that its last scripts have left there.
 
 // maxYield bounds a guess. A script that wakes more clients is worth its fsyncs.
 const maxYield = 64
