@@ -45,9 +45,9 @@ type Config struct {
 	// IdleHeartbeat replaces a shorter Heartbeat while nothing is proposed and all members have all
 	// entries. A third of ElectionTimeout limits it. Default: Heartbeat.
 	IdleHeartbeat time.Duration
-	// ReserveDelay is the shortest interval between two messages with entries, or with
-	// confirmation rounds, to a member that the quorum does not need. The caller must heed
-	// [Core.NextTick]. Default: no delay.
+	// ReserveDelay is the shortest interval between two confirmation rounds for a member that the
+	// quorum does not need. Its entries wait up to eight times as long, unless the quorum is late.
+	// The caller must heed [Core.NextTick]. Default: no delay.
 	ReserveDelay time.Duration
 
 	// Leases lets this replica take part in read leases. It then promises nothing for [LongestLease] after

@@ -23,8 +23,9 @@ type leadership struct {
 	proposedAt  time.Duration // when a value was last proposed
 	heartbeatAt time.Duration
 	supplyAt    time.Duration // of the next postponed message; see flush
-	round       uint64        // newest confirmation round
-	confirmed   uint64        // newest round that a quorum has confirmed
+	quorum      quorumTime
+	round       uint64 // newest confirmation round
+	confirmed   uint64 // newest round that a quorum has confirmed
 	reads       []read
 	readRounds  [2]uint64 // rounds of the last two groups of reads
 
@@ -58,6 +59,7 @@ type progress struct {
 	awaited Slot // see Announce
 
 	entries, rounds supply
+	unsentBytes     int           // proposed since the member last got the newest entry
 	servesUntil     time.Duration // see Serving
 
 	snapshot bool // it needs a snapshot, and no entries meanwhile
@@ -87,6 +89,9 @@ func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
 	if !c.takesProposals() || k == KindChange {
 		return 0, false
 	}
+	if c.commit == c.held {
+		c.lead.quorum.since = c.now
+	}
 	e := Entry{Slot: c.held + 1, Ballot: c.term, Kind: k, Value: value}
 	c.accept(e)
 	if k == KindPermit {
@@ -95,6 +100,7 @@ func (c *Core) Propose(k Kind, value []byte) (Slot, bool) {
 	c.lead.proposedAt = c.now
 	for i := range c.lead.peers {
 		p := &c.lead.peers[i]
+		p.unsentBytes += e.cost()
 		p.paid = c.paidSince(p) - c.catchUpTime(e.cost()) // credit, so that a recovering member keeps up with the load
 	}
 	c.check()
@@ -152,7 +158,11 @@ func (c *Core) advanceCommit() {
 		match[id] = uint64(c.lead.peers[id].match)
 	}
 	match[c.cfg.ID] = uint64(c.lead.own)
-	c.commitTo(c.visible(Slot(c.members.Voters.reached(&match))))
+	chosen := c.visible(Slot(c.members.Voters.reached(&match)))
+	if chosen > c.commit {
+		c.lead.quorum.chosen(c.now, c.reserveLag())
+	}
+	c.commitTo(chosen)
 }
 
 func (c *Core) onAccepted(env Envelope, m Accepted) {
@@ -357,7 +367,7 @@ func (c *Core) nextRound(p *progress) uint64 {
 	if p.sentRound == c.lead.round {
 		return 0
 	}
-	if c.postpones(&p.rounds) {
+	if waits := c.postpone(&p.rounds, p.rounds.sentAt+c.cfg.ReserveDelay); waits {
 		return 0
 	}
 	p.sentRound, p.rounds.sentAt = c.lead.round, c.now
@@ -409,7 +419,7 @@ func (c *Core) sendEntries(id ReplicaID, p *progress) {
 		}
 		return
 	}
-	if c.postponesEntries(p) {
+	if waits := c.postponeEntries(p); waits {
 		return
 	}
 	end, room := c.held, c.cfg.InflightBytes
@@ -465,7 +475,13 @@ func (c *Core) sendAccept(id ReplicaID, p *progress, entries []Entry) {
 	if p.learner && c.proposing() {
 		p.paid = c.paidSince(p) + c.catchUpTime(bytes)
 	}
-	p.entries.sentAt, p.told = c.now, max(p.told, min(c.commit, last))
+	if last > c.commit { // otherwise the next entry leaves at once, so that a fast member can leave the reserve
+		p.entries.sentAt = c.now
+	}
+	if last == c.held {
+		p.unsentBytes = 0
+	}
+	p.told = max(p.told, min(c.commit, last))
 	accept := Accept{Ballot: c.term, Commit: c.commit, First: entries[0].Slot, Entries: entries}
 	accept.Round = c.nextRound(p)
 	if last > c.lead.lending.Settled {

@@ -280,6 +280,9 @@ func TestIndexNeedsADamagedValueAtEachMember(t *testing.T) {
 			for i := range 3 {
 				require.Equal(t, "OK", c.args("JSON.SET", fmt.Sprint("doc", i), "$", fmt.Sprintf(`{"v":[%d],"text":"%s word"}`, i, coldValue(100+i))))
 			}
+			// A member may have just taken a snapshot whose spill has missed the last document. A further slot lets SAVE spill again.
+			time.Sleep(time.Second)
+			require.Equal(t, "OK", c.do("SET hot w"))
 			g.AwaitEven()
 			for i := range size {
 				g.Do(i, "SAVE")
