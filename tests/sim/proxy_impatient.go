@@ -98,8 +98,7 @@ func (s *sidecar) noteOvertaken() {
 }
 
 // noteSent notes a command that the proxy has passed to a link.
-func (m *impatience) noteSent(args [][]byte) {
-	prefix, args := relay.Cut(args)
+func (m *impatience) noteSent(prefix relay.Prefix, args [][]byte) {
 	if len(args) != 3 || string(args[1]) != impatientList {
 		return
 	}

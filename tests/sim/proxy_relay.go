@@ -111,6 +111,12 @@ func (l *link) atMember(do func(*replica.Replica)) {
 	}
 }
 
+// prefixed is a command on its way to the member.
+type prefixed struct {
+	prefix relay.Prefix
+	args   [][]byte
+}
+
 // send carries whole commands to the member.
 func (l *link) send(requests []byte) {
 	s, delay := l.s, l.s.w.net.clientDelay()
@@ -121,20 +127,26 @@ func (l *link) send(requests []byte) {
 		l.sever()
 		delay = s.dice.between(0, s.dice.between(0, s.w.load.timeout))
 	}
-	var commands [][][]byte
+	var commands []prefixed
+	var run relay.Run // a round has all commands of its runs
 	for in := resp.NewCommandReader(bytes.NewReader(requests), resp.Options{Buffer: 256}); ; {
 		args, err := in.ReadCommand()
 		if err != nil {
 			break
 		}
-		s.impatience.noteSent(args)
-		commands = append(commands, args)
+		if isHead := run.Begin(args); isHead {
+			s.w.mark("proxy: run")
+			continue
+		}
+		prefix, args := run.Cut(args)
+		s.impatience.noteSent(prefix, args)
+		commands = append(commands, prefixed{prefix, args})
 	}
 	s.w.after(delay, func() {
 		l.atMember(func(r *replica.Replica) {
-			for _, args := range commands {
+			for _, c := range commands {
 				l.received++
-				l.take(r, args)
+				l.take(r, c.prefix, c.args)
 			}
 			l.serve(r)
 		})
@@ -142,14 +154,13 @@ func (l *link) send(requests []byte) {
 }
 
 // take takes a command at the member. Subscribers and publishers send nothing else meanwhile, so their commands need no place in a batch.
-func (l *link) take(r *replica.Replica, words [][]byte) {
-	prefix, args := relay.Cut(words)
+func (l *link) take(r *replica.Replica, prefix relay.Prefix, args [][]byte) {
 	switch {
 	case l.quitting:
 	case string(args[0]) == "PUBLISH":
 		l.s.brokerOf(l.at).publishFor(l, prefix.Turn, string(args[1]), string(args[2]))
 	case !bytes.EqualFold(args[0], []byte("PSUBSCRIBE")):
-		l.inbox = append(l.inbox, l.prepare(r, words))
+		l.inbox = append(l.inbox, l.prepare(r, prefix, args))
 	case !r.Serves():
 		l.sever()
 	case !l.ended:
@@ -255,8 +266,7 @@ func (c *relayed) replyOfMember(r *replica.Replica) []byte {
 }
 
 // prepare prepares a command for the replica, or answers it.
-func (l *link) prepare(r *replica.Replica, words [][]byte) *relayed {
-	prefix, args := relay.Cut(words)
+func (l *link) prepare(r *replica.Replica, prefix relay.Prefix, args [][]byte) *relayed {
 	c := &relayed{link: l, prefix: prefix}
 	switch name := string(args[0]); {
 	case name == relay.Begin:

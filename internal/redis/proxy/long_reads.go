@@ -15,8 +15,8 @@ import (
 // The link stays, unless the rest of the round may have changed the state of the connection. A new link settles that case like a failure.
 //
 // A watch survives neither a new link, after which its EXEC aborts, nor an EXEC that is sent back, whose repetition would watch nothing.
-// Only the commands behind the first write of a round can be sent back. So while keys are watched, these must leave no state,
-// and a transaction begins the next round.
+// Only the commands from the first operation of a round on can be sent back. So while keys are watched, that is a write, the commands
+// behind it must leave no state, and a transaction begins the next round.
 
 // resumption is the state of a link after a long read.
 type resumption struct {

@@ -16,9 +16,9 @@ import (
 func TestARoundIsRevokedFromItsEnd(t *testing.T) {
 	s := newScript(t)
 	c := talk{s.Open(), s}
-	c.say("GET k", "INCR k", "GET k", "INCR k", "GET k", "INCR k", "DBSIZE", "INCR k")
+	c.say("DBSIZE", "INCR k", "GET k", "INCR k", "GET k", "INCR k", "DBSIZE", "INCR k")
 	c.greet()
-	c.answer("GET k", "$-1")
+	c.answer("DBSIZE", ":0")
 	c.seed("1")
 	op := "DISKV.OP ~1~1 " + first
 	c.answer(op+"0 INCR k; "+op+"1 GET k; "+op+"2 INCR k; "+op+"3 GET k; DISKV.OP.FRESH ~1~1 "+first+"4 INCR k; DBSIZE", ":1")
@@ -30,7 +30,7 @@ func TestARoundIsRevokedFromItsEnd(t *testing.T) {
 	c.answer(op+"2 DISKV.REVOKE; "+op+"1 DISKV.REVOKE", "$4\r\n:2\r\n\r\n", "$7\r\n$1\r\n1\r\n\r\n")
 	c.answer("GET k", "$1\r\n2")
 	c.answer("DISKV.OP.FRESH ~1~2 1 INCR k; DBSIZE", ":3", ":1")
-	c.hears(`\$-1 :1 \$1 1 :2 \$1 2 :3 :1`)
+	c.hears(`:0 :1 \$1 1 :2 \$1 2 :3 :1`)
 }
 
 func TestAnEndlessWaitOutlivesItsSessions(t *testing.T) {

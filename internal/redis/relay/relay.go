@@ -3,7 +3,7 @@
 // A relay is the connection on which a proxy passes on the commands of one connection of an application. It begins with
 // DISKV.RELAY. It then differs from the connection of any other client in these ways:
 //
-//  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting.
+//  1. A command may have a [Prefix], which makes it an operation of a session, or lets it go on waiting. A [Run] does the first for many.
 //  2. The member executes nothing behind a reply that [Interrupts], a refused MULTI, or a refused command that is
 //     [Prefix.Vital]. It closes the connection, except after [verdict.LongRead]. A write gets that too if an earlier one of its round
 //     was refused outside the log.
@@ -70,7 +70,7 @@ const maxTicket = 1 << 62
 //
 //	[DISKV.RESUME] [DISKV.FOLLOW cursor|DISKV.AWAITED turn|DISKV.VITAL] [DISKV.WAIT milliseconds ticket] [DISKV.OP|DISKV.OP.FRESH session number] name argument ...
 type Prefix struct {
-	// Resumes ends the refusals after [verdict.LongRead]. The first write of a relay has it too. That tells the member that the
+	// Resumes ends the refusals after [verdict.LongRead]. The first operation of a relay has it too. That tells the member that the
 	// proxy understands this refusal, and acknowledges the replies to reads.
 	Resumes bool
 	// Vital marks a SELECT on which later writes rely. It excludes a wait and an operation.

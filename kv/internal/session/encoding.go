@@ -194,7 +194,7 @@ type Snapshot struct {
 }
 
 // Snapshot returns the present sessions. It takes constant time.
-func (t *Table) Snapshot() Snapshot { return Snapshot{ordered.Clone(t.all), t.bytes, t.offset} }
+func (t *Table) Snapshot() Snapshot { return Snapshot{ordered.Clone(t.sessions()), t.bytes, t.offset} }
 
 // NewSnapshot returns an empty snapshot, for [Snapshot.Restore].
 func NewSnapshot(offset int64) Snapshot { return Snapshot{all: newTree(), offset: offset} }

@@ -131,12 +131,13 @@ func (e *Session) recall(seq uint64) (kept []byte, refusal string) {
 // join makes a new operation one of a round. last is the state of its session.
 func (op *Operation) join(last *Session) {
 	op.inRound = true
-	switch {
-	case last.hasRound(op.seq):
+	if last.hasRound(op.seq) {
 		op.list = last.Reply
 		op.held = last.held
-		op.replaced = usage{}
-	case relay.SameRound(last.Seq, op.seq):
+		return
+	}
+	op.replaced = last.usage()
+	if relay.SameRound(last.Seq, op.seq) {
 		op.list = entry{place: placeOf(last.Seq), state: forgottenEntry}.append(nil)
 	}
 }
@@ -153,6 +154,20 @@ func (e *Session) extend(op *Operation, reply []byte) {
 		e.held.add(added)
 	}
 	e.Effect = Effect{Kind: Round, Held: e.held != roundBytes{}}
+}
+
+// isContinuedBy reports whether a later state of a round differs in nothing by which the table orders its sessions.
+func (e *Session) isContinuedBy(later *Session) bool {
+	return e.Effect.Kind == Round && e.ID == later.ID && e.Used == later.Used && e.Effect == later.Effect
+}
+
+// continueRound is [Table.remember] for such a state of the recent session. It changes no tree.
+func (t *Table) continueRound(e *Session) {
+	t.uncount(&t.recent)
+	t.bytes += e.size()
+	t.usage.add(e.usage(), 1)
+	t.recent = *e
+	t.isAhead = true
 }
 
 // dropHeldOfRound drops the held replies of a round, and keeps the knowledge of which operations have run.

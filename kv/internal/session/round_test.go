@@ -54,6 +54,29 @@ func roundOfAllKinds(tb testing.TB) Table {
 	return table
 }
 
+// The later operations of a round reach the tree only when somebody needs it.
+func TestEveryUseOfTheTableSeesTheWholeRound(t *testing.T) {
+	id, other := bornAt(start, 1), bornAt(start, 2)
+	for name, use := range map[string]func(*Table){
+		"nothing":         func(*Table) {},
+		"another session": func(table *Table) { table.Restore(Session{ID: other, Seq: 1}) },
+		"a removal":       func(table *Table) { table.forget(other) },
+		"a renewal":       func(table *Table) { table.Renew(id, start) },
+	} {
+		eager, lazy := NewTable(), NewTable()
+		for place := range uint64(4) {
+			addToRound(t, &eager, firstRound+place, Effect{}, []byte("ok"))
+			op, _, _ := lazy.AdmitToRound(id, firstRound+place, "ann", start)
+			lazy.Record(op, 7, Effect{}, []byte("ok"), start)
+		}
+		require.True(t, lazy.isAhead)
+		use(&eager)
+		use(&lazy)
+		require.Equal(t, recordOf(eager.Snapshot()), recordOf(lazy.Snapshot()), name)
+		require.NoError(t, lazy.Verify(), name)
+	}
+}
+
 func TestTheGoldenBytesOfARound(t *testing.T) {
 	golden := "0068e5cf8b010000" + "0100000000000000" + "0610a5d4e8000000" + "0700" + // birth, random, number, shard
 		"3e" + "00" + "0068e5cf8b010000" + "3f000000" + // flags, database, used, size of the entries

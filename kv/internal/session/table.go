@@ -107,8 +107,10 @@ type Table struct {
 	offset int64                     // ms: session time minus log time
 	bytes  int64
 	usage  usage
-	// recent is a copy of the session that was stored last, which the next operation of a round needs. It is zero after any removal.
-	recent Session
+	// recent is the session that was stored last. It is zero after any removal. The later operations of a round change only this
+	// copy, and set isAhead. So whoever needs more than the ids takes the tree from [Table.sessions].
+	recent  Session
+	isAhead bool
 }
 
 // NewTable returns an empty table.
@@ -191,9 +193,11 @@ func (t *Table) admit(id ID, seq uint64, owner string, now int64, inRound bool) 
 	if int64(id.birth) > now+maxAhead.Milliseconds() {
 		return op, nil, fmt.Sprintf("%s session %s was created more than %s ahead of the group's time", CodeInvalid, id, maxAhead)
 	}
-	last, known := t.recent, true
+	last, known := &t.recent, true
 	if last.ID != id {
-		last, known = ordered.Of(t.all).Get(Session{ID: id})
+		var stored Session
+		stored, known = ordered.Of(t.sessions()).Get(Session{ID: id})
+		last = &stored
 	}
 	owner = cmp.Or(owner, last.Owner)
 	switch {
@@ -212,9 +216,13 @@ func (t *Table) admit(id ID, seq uint64, owner string, now int64, inRound bool) 
 	case int64(id.birth) <= t.closed:
 		refusal = fmt.Sprintf("%s session %s: another group has evicted it; start a new session", CodeExpired, id)
 	}
-	op = Operation{Kept: op.Kept, id: id, seq: seq, owner: owner, known: known, replaced: last.usage()}
+	op.id, op.seq = id, seq
+	op.owner = owner
+	op.known = known
 	if inRound {
-		op.join(&last)
+		op.join(last)
+	} else {
+		op.replaced = last.usage()
 	}
 	return op, kept, refusal
 }
@@ -235,7 +243,11 @@ func (t *Table) Record(op Operation, in shard.ID, effect Effect, reply []byte, n
 	} else if reply != nil {
 		e.Reply = append(make([]byte, 0, len(reply)), reply...)
 	}
-	t.remember(e)
+	if t.recent.isContinuedBy(&e) {
+		t.continueRound(&e)
+	} else {
+		t.remember(e)
+	}
 	return t.change(before)
 }
 
@@ -251,8 +263,8 @@ func (t *Table) Merge(e Session, now int64) (grown, due int64) {
 
 // remember stores a session and replaces its previous state.
 func (t *Table) remember(e Session) {
+	old, replaced := ordered.Of(t.sessions()).ReplaceOrInsert(e)
 	t.recent = e
-	old, replaced := ordered.Of(t.all).ReplaceOrInsert(e)
 	if replaced {
 		t.uncount(&old)
 	}
@@ -274,14 +286,23 @@ func (t *Table) remember(e Session) {
 }
 
 func (t *Table) forget(id ID) {
-	t.recent = Session{}
 	if id == t.mark {
 		t.mark, t.closed = ID{}, 0
 	}
-	if old, known := ordered.Of(t.all).Delete(Session{ID: id}); known {
+	if old, known := ordered.Of(t.sessions()).Delete(Session{ID: id}); known {
 		t.uncount(&old)
 		ordered.Of(t.idle).Delete(old.idle())
 	}
+	t.recent = Session{}
+}
+
+// sessions returns the tree of all sessions, with the last changes.
+func (t *Table) sessions() ordered.Tree[Session] {
+	if t.isAhead {
+		ordered.Of(t.all).ReplaceOrInsert(t.recent)
+		t.isAhead = false
+	}
+	return t.all
 }
 
 func (t *Table) uncount(old *Session) {
@@ -298,7 +319,7 @@ func (t *Table) merge(e Session, now int64) {
 		t.markForgotten(e.ID, int64(e.ID.birth))
 		return
 	}
-	own, known := ordered.Of(t.all).Get(e)
+	own, known := ordered.Of(t.sessions()).Get(e)
 	if known && (own.Seq > e.Seq || own.Seq == e.Seq && (own.Reply != nil || e.Reply == nil)) {
 		return
 	}
@@ -318,7 +339,7 @@ func (t *Table) Verify() error {
 	var bytes int64
 	var replies usage
 	idle, valid := 0, true
-	ordered.Of(t.all).Ascend(func(e Session) bool {
+	ordered.Of(t.sessions()).Ascend(func(e Session) bool {
 		bytes += e.size()
 		if e.ID.isMark() {
 			valid = e.ID == t.mark

@@ -54,9 +54,9 @@ type Pipeline struct {
 	log      *recorder
 	handlers Handlers
 
-	next     command.Command // taken, but not yet handled
-	err      error           // the input had this error in place of next
-	repeated bool            // the batch has taken a repeat in place of next
+	next    command.Command // taken, but not yet handled
+	err     error           // the input had this error in place of next
+	handled bool            // the input had a repeat, or the head of a run, in place of next
 }
 
 // Open returns the pipeline of a connection, and attaches it. It needs [Pipeline.Attach] before its first command.
@@ -80,14 +80,14 @@ func (p *Pipeline) Replies() *Replies { return p.replies }
 // Take implements [conn.Service].
 func (p *Pipeline) Take(args [][]byte, err error) {
 	p.err = err
-	p.repeated = false
-	if err == nil {
-		args = p.resolver.begin(args)
-		p.repeated = p.tryRepeat(args)
-		if p.repeated {
-			return
-		}
-		p.resolver.resolveInput(&p.next, args)
+	p.handled = false
+	if err != nil {
+		p.resolver.run.Skip()
+	} else {
+		p.handled = p.resolveOrHandle(args)
+	}
+	if p.handled {
+		return
 	}
 	if p.session.Relay {
 		p.executor.nextWait = forwardedWait{p.resolver.prefix.Millis, p.resolver.prefix.Ticket}
@@ -100,9 +100,22 @@ func (p *Pipeline) Take(args [][]byte, err error) {
 	p.session.ShowCommand(p.next.Request.Stats)
 }
 
+// resolveOrHandle resolves the next command, unless it is one that needs nothing more.
+func (p *Pipeline) resolveOrHandle(args [][]byte) (handled bool) {
+	if isHead := p.resolver.beginRun(args); isHead {
+		return true
+	}
+	args = p.resolver.begin(args)
+	if added := p.tryRepeat(args); added {
+		return true
+	}
+	p.resolver.resolveInput(&p.next, args)
+	return false
+}
+
 // Try implements [conn.Polled].
 func (p *Pipeline) Try() bool {
-	if p.repeated {
+	if p.handled {
 		return true
 	}
 	if p.check(&p.next, none) != none {
@@ -117,7 +130,7 @@ func (p *Pipeline) Try() bool {
 
 // Do implements [conn.Service].
 func (p *Pipeline) Do() {
-	if p.repeated {
+	if p.handled {
 		return
 	}
 	cmd := &p.next

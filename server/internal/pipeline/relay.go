@@ -1,6 +1,8 @@
 package pipeline
 
 import (
+	"bytes"
+
 	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resume"
 	"diskv/kv"
@@ -13,10 +15,32 @@ import (
 // errWaitSpent makes the proxy wait again under a new number. The session would answer each further attempt with its kept null.
 const errWaitSpent = "TRYAGAIN the wait has found nothing, and has used up its number"
 
+// beginRun takes a command if it is the head of a relay's run.
+func (r *resolver) beginRun(args [][]byte) (isHead bool) {
+	return r.session.Relay && r.run.Begin(args)
+}
+
+// parseSession parses the session of an operation. Most operations have that of the one before.
+func (r *resolver) parseSession(text []byte) (kv.SessionID, error) {
+	if last := &r.lastSession; last.id.IsValid() && bytes.Equal(text, last.text) {
+		return last.id, nil
+	}
+	id, err := kv.ParseSessionID(text)
+	if err == nil {
+		r.lastSession = parsedSession{id, append(r.lastSession.text[:0], text...)}
+	}
+	return id, err
+}
+
+type parsedSession struct {
+	id   kv.SessionID
+	text []byte
+}
+
 // cutPrefix removes the prefix of a relay's command, and keeps it until the next command.
 func (r *resolver) cutPrefix(args [][]byte) [][]byte {
 	if r.session.Relay {
-		r.prefix, args = relay.Cut(args)
+		r.prefix, args = r.run.Cut(args)
 		r.resumable = r.resumable || r.prefix.Resumes
 		r.session.Subs.Asks = r.prefix.Follows
 		r.session.Subs.Cursor, _ = resume.ParseCursor(r.prefix.Cursor) // the proxy finds a gap behind a malformed one
@@ -30,7 +54,7 @@ func (r *resolver) number(req *command.Request, prefix *relay.Prefix) (refusal s
 	if prefix == nil || prefix.Seq == 0 {
 		return ""
 	}
-	id, err := kv.ParseSessionID(prefix.Session)
+	id, err := r.parseSession(prefix.Session)
 	switch {
 	case err != nil:
 		return "ERR " + err.Error()

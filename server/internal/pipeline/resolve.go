@@ -23,6 +23,9 @@ type resolver struct {
 	resumable bool         // the client has sent [relay.Prefix.Resumes]
 	rounds    uint64       // that a proxy or a member has ended before the present command
 	endsRound bool         // that command is the last write of one
+
+	run         relay.Run // numbers the next commands
+	lastSession parsedSession
 }
 
 // begin takes the next input of the client, and returns the command without its prefix.

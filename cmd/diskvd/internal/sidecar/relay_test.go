@@ -1,6 +1,7 @@
 package sidecar
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -34,6 +35,23 @@ func TestOnlyARelayTakesPrefixes(t *testing.T) {
 		require.Contains(t, a.do("DISKV.AS other GET n"), "unknown command")
 		require.Contains(t, a.do("DISKV.RELAY "+strings.Repeat("x", 65)), "short token")
 		require.Contains(t, dial(t, g.Addrs[0]).do(operation+"3 INCR n"), "unknown command")
+	})
+}
+
+func TestARunKeepsItsNumbersWhateverBecomesOfACommand(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const limit = 1 << 20
+		g := inproc.Start(t, 1, func(o *server.Options) { o.MaxValueBytes = limit })
+		a, operation := beginRelay(t, g.Addrs[0])
+		head := strings.Replace(operation, ".OP", ".RUN", 1) + "1000000000000 9"
+		require.Contains(t, dial(t, g.Addrs[0]).do(head), "unknown command")
+
+		a.send(head + ";DISKV.RESUME INCR n;SET k " + strings.Repeat("v", limit+1) + ";NOSUCH;GET n;PING;MULTI;INCR n;EXEC;INCR n;INCR n")
+		require.Regexp(t, `^:1 -ERR .* -ERR .* \$1 1 \+PONG \+OK \+QUEUED \*1 :2 :3 :4 $`, strings.ReplaceAll(a.read(10), "\r\n", " "))
+		for place, kept := range []string{"$4 :1", ":0", ":0", "$7 $1 1", ":0", ":0", ":0", "$8 *1 :2", "$4 :3", ":0"} {
+			a.check(operation+"100000000000"+strconv.Itoa(place)+" DISKV.REVOKE", kept)
+		}
 	})
 }
 
