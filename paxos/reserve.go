@@ -37,11 +37,6 @@ func (q *quorumTime) chosen(now, longest time.Duration) {
 	q.since = now
 }
 
-// lateAt returns the time at which the present wait has been too long.
-func (q *quorumTime) lateAt(least time.Duration) time.Duration {
-	return q.since + max(patienceFactor*q.usual, least)
-}
-
 func (c *Core) reserveLag() time.Duration { return lagFactor * c.cfg.ReserveDelay }
 
 // ahead reports whether a quorum without member id has something. own tells that of the leader, and
@@ -66,11 +61,12 @@ func (c *Core) postponeEntries(p *progress) (waits bool) {
 	if p.next > c.held || wanted || p.unsentBytes >= c.cfg.MessageBytes {
 		return false
 	}
-	until := p.entries.sentAt + c.reserveLag()
-	if c.commit < c.held {
-		until = min(until, c.lead.quorum.lateAt(c.cfg.ReserveDelay))
+	due := p.entries.sentAt + c.reserveLag()
+	patience := max(patienceFactor*c.lead.quorum.usual, c.cfg.ReserveDelay)
+	if c.commit == c.held { // the next entry will probably come soon, and share their sync
+		return c.postpone(&p.entries, due+min(patience, c.reserveLag()/2))
 	}
-	return c.postpone(&p.entries, until)
+	return c.postpone(&p.entries, min(due, c.lead.quorum.since+patience))
 }
 
 // Serving tells a leader that the clients of a member wait for its log. For two heartbeat

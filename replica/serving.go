@@ -104,7 +104,7 @@ func (r *Replica) tickSharing() {
 	}
 	r.applyLag.sharedAt = r.now.Mono
 	if r.leading {
-		r.announce(r.others(), r.core.Commit())
+		r.core.AnnounceSent()
 	}
 	if m := r.machine.sampling; m != nil {
 		if list := m.TakeSamples(r.others() != 0); len(list) > 0 {
