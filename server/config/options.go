@@ -170,7 +170,7 @@ type Options struct {
 
 	// Only tests set these.
 	FS     vfs.FS               // default: the real file system
-	OnSend func(paxos.Envelope) // sees each message to a peer before it leaves
+	OnSend func(paxos.Envelope) // sees each message to a peer before it leaves, on any goroutine
 	Gauge  collector.Gauge      // default: the heap of the process, if that has a limit
 	// NoExamination makes the members of other groups count as online, although none exists.
 	NoExamination bool

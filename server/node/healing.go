@@ -62,7 +62,7 @@ func (n *Node) stopVoting(r *replica.Replica, damage *datadir.Damage) {
 	healing := n.dir.Heal(n.log, damage)
 	n.healing = healing
 	n.syncs = nil
-	n.outbox = nil
+	n.votes.drop()
 	r.FilesDamaged()
 	if damage.Missing() {
 		n.saver.do(func() { time.Sleep(removalTime) })

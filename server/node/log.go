@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"diskv/datadir"
-	"diskv/paxos"
 	"diskv/replica"
 	"diskv/wal"
 )
@@ -16,12 +15,6 @@ type pendingSync struct {
 	slots slotRange
 	bytes int
 	begun time.Duration // uptime at the start of its round
-}
-
-// heldBack holds messages that must not leave before a sync has finished.
-type heldBack struct {
-	sync     uint64
-	messages []paxos.Envelope
 }
 
 // maxAppend is the maximum number of bytes that one call of Append passes to the log. A
@@ -49,6 +42,7 @@ func (n *Node) appendRecords(records []replica.Record) (last uint64, bytes int) 
 
 // onDurable runs on the log's writer. The writer runs the round only if no further records wait for it.
 func (n *Node) onDurable(index uint64) {
+	n.sendVotes(func(h *heldBack) bool { return h.index <= index })
 	in := func(r *replica.Replica) { n.logDurable(r, index) }
 	if index < n.appended.Load() {
 		n.Post(in)
@@ -58,7 +52,7 @@ func (n *Node) onDurable(index uint64) {
 }
 
 // logDurable tells the replica that its records up to a log index are durable. It first
-// sends the messages that waited for their sync.
+// sends the votes that the loop has held back only after their sync, because LogDurable may apply many commands.
 func (n *Node) logDurable(r *replica.Replica, index uint64) {
 	done := 0
 	for done < len(n.syncs) && n.syncs[done].index <= index {
@@ -70,11 +64,6 @@ func (n *Node) logDurable(r *replica.Replica, index uint64) {
 	}
 	sync := n.syncs[done-1].sync
 	n.syncs = n.syncs[done:]
-	for len(n.outbox) > 0 && n.outbox[0].sync <= sync {
-		n.sendAll(n.outbox[0].messages)
-		n.outbox[0].messages = nil
-		n.outbox = n.outbox[1:]
-	}
-	n.transport.Dispatch() // first, because the leader waits for the messages, and LogDurable may apply many commands
+	n.sendVotes(func(h *heldBack) bool { return h.sync <= sync })
 	r.LogDurable(sync)
 }

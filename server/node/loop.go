@@ -140,7 +140,7 @@ func (n *Node) carryOut(out replica.Output) {
 	n.sendAll(out.Messages)
 	n.transport.Dispatch()
 	if len(out.AfterSync) > 0 {
-		n.outbox = append(n.outbox, heldBack{sync: out.Sync, messages: out.AfterSync})
+		n.votes.hold(out.AfterSync, out.Sync, n.syncs)
 	}
 	n.stopwatch.endWork(n.Uptime())
 	for _, reply := range out.Replies {

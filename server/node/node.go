@@ -55,6 +55,7 @@ type Node struct {
 	onNote    []func(from uint8, note []byte)
 	gathered  [paxos.MaxReplicas][]Input // each used by the reader of one peer
 	inbox     *inbox
+	votes     heldVotes
 	headroom  headroom
 	disk      *diskWorker
 	saver     *diskWorker // writes, loads and removes snapshots
@@ -85,7 +86,6 @@ type Node struct {
 	suspends     suspends
 	afterRound   func()          // see AfterRound
 	syncs        []pendingSync   // in order
-	outbox       []heldBack      // in order
 	seen         []chan struct{} // callers of Do that wait for the next output
 	fullMemory   atomic.Bool     // the state has reached its memory limit
 	leaderCommit paxos.Slot      // see LeaderCommit

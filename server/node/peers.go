@@ -102,7 +102,7 @@ func (n *Node) warnDropped(from uint8, err error) {
 	}
 }
 
-// sendAll queues messages for the next Dispatch.
+// sendAll queues messages for the next Dispatch. Only the loop may send the chunk of a snapshot.
 func (n *Node) sendAll(messages []paxos.Envelope) {
 	for _, e := range messages {
 		if n.opts.OnSend != nil {
