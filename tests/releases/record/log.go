@@ -69,6 +69,7 @@ var chapters = []workload{
 	{"owed-keys", recordOwedKeys},
 	{"scripts-in-use", recordScriptsInUse},
 	{"discarded-counts", recordDiscardedCounts},
+	{"runs", recordRuns},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.
