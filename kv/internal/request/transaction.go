@@ -89,13 +89,20 @@ func TransactionArgs(key []byte, watched []Watched, commands [][][]byte) [][]byt
 	for _, command := range commands {
 		n += 1 + len(command)
 	}
-	args := make([][]byte, 0, n)
-	args = append(args, []byte("DISKV.EXEC"), key, strconv.AppendInt(nil, int64(len(watched)), 10))
+	const name = "DISKV.EXEC"
+	own := append(make([]byte, 0, len(name)+2*(1+len(commands))), name...) // the memory of all new words
+	number := func(n int) []byte {
+		start := len(own)
+		own = strconv.AppendInt(own, int64(n), 10)
+		return slices.Clip(own[start:])
+	}
+	args := append(make([][]byte, 0, n), slices.Clip(own), key)
+	args = append(args, number(len(watched)))
 	for _, w := range watched {
 		args = append(args, w.Token, w.Key)
 	}
 	for _, command := range commands {
-		args = append(append(args, strconv.AppendInt(nil, int64(len(command)), 10)), command...)
+		args = append(append(args, number(len(command))), command...)
 	}
 	return args
 }

@@ -82,6 +82,8 @@ type Session struct {
 	// Read by other goroutines.
 	Answered    atomic.Int64 // commands
 	shown       atomic.Pointer[State]
+	queued      atomic.Int64                         // commands since MULTI, which counts too; 0: no transaction
+	queuedBytes atomic.Int64                         // their memory
 	editing     atomic.Bool                          // the client awaits the reply to its edit of the users
 	unconfirmed atomic.Pointer[unconfirmedLogin]     // nil unless the login awaits its confirmation
 	last        atomic.Pointer[monitor.CommandStats] // of the last command; nil: none, or an unknown one

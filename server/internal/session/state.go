@@ -33,9 +33,7 @@ type State struct {
 	byPassword   bool   // it has a login, and not by the cluster secret
 	passwordHash string // of that login; empty without a password
 
-	queued      int           // commands since MULTI, which counts too; 0: no transaction
-	queuedBytes int           // their memory
-	watched     *[]kv.Watched // nil: none
+	watched *[]kv.Watched // nil: none
 }
 
 // UserName returns the name of the user, also of the default one.
@@ -83,7 +81,7 @@ func (s *Session) Info() *clientlist.Info {
 		Monitor: st.Monitor, Replica: st.Replica, ReadOnly: st.ReadOnly, Blocked: st.Blocked, NoEvict: st.NoEvict, NoTouch: st.NoTouch,
 		Redirects: st.Redirects, Tracking: st.Tracking.On, Broadcast: st.Tracking.Broadcast, TrackingTarget: st.Tracking.Redirect(),
 		Channels: s.Subs.Count(pubsub.Channels), Patterns: s.Subs.Count(pubsub.Patterns), ShardChannels: s.Subs.Count(pubsub.ShardChannels),
-		Queued: st.queued - 1, Watched: len(st.Watches()), QueuedBytes: int64(st.queuedBytes), Commands: s.Answered.Load(),
+		Queued: int(s.queued.Load()) - 1, Watched: len(st.Watches()), QueuedBytes: s.queuedBytes.Load(), Commands: s.Answered.Load(),
 	}
 	s.conn.Describe(i)
 	if last := s.last.Load(); last != nil {

@@ -102,7 +102,7 @@ func (tx *Transaction) Share(args [][]byte) {
 func (s *Session) BeginTransaction() {
 	s.Tx.Open = true
 	s.Tx.DB = s.State.DB
-	s.State.queued = 1
+	s.queued.Store(1)
 }
 
 // Queues reports whether a command belongs into the queue of an open transaction. A proxy may need a session for its EXEC.
@@ -141,9 +141,8 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	}
 	tx.DB = db
 	tx.Selects = tx.Selects || cmd.Spec == command.Select
-	s.State.queued++
-	s.State.queuedBytes = tx.Memory()
-	s.Show()
+	s.queued.Add(1)
+	s.queuedBytes.Store(int64(tx.Memory()))
 	return ""
 }
 
@@ -173,8 +172,8 @@ func (s *Session) EndTransaction() {
 		s.realm.Memory.Add(mempool.Watches, -s.Tx.counted)
 	}
 	s.Tx = Transaction{}
-	s.State.queued = 0
-	s.State.queuedBytes = 0
+	s.queued.Store(0)
+	s.queuedBytes.Store(0)
 	s.State.watched = nil
 }
 
