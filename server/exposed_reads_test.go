@@ -13,6 +13,7 @@ import (
 
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/replica"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 	"diskv/tests/support/inproc"
@@ -69,6 +70,39 @@ func TestALongReadBeforeADeletionHasNoTimeLimit(t *testing.T) {
 			require.Equal(t, []string{"1", "30000", "2", "1"}, c.pipeline("INCR n", read, "INCR n", "DEL visitors"))
 		})
 	}
+}
+
+func TestAnOutageDoesNotEndALongPipeline(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		const keys = 700 // the pipeline has several batches, and fills several buffers
+		g := startGroup(t, 3, forwarding, func(o *server.Options) { o.Replica.RequestTimeout = replica.DefaultRequestTimeout })
+		leader := g.leader()
+		c := g.dial(leader)
+		var sets, reads, deletions []string
+		for i := range keys {
+			key := fmt.Sprintf("document:%020d", i)
+			sets = append(sets, "SET "+key+" v")
+			reads = append(reads, "INCR seen", "GET "+key)
+			deletions = append(deletions, "DEL "+key)
+		}
+		c.pipeline(sets...)
+		g.stop((leader + 1) % 3)
+		g.stop((leader + 2) % 3)
+
+		replies := make(chan []string)
+		go func() { replies <- c.pipeline(slices.Concat(reads, deletions)...) }()
+		time.Sleep(2*replica.DefaultRequestTimeout + 2*time.Second) // the first batch fails, and the second one waits
+		g.start((leader + 1) % 3)
+		got, failed := <-replies, 0
+		for i := range keys {
+			if got[2*i+1] != `"v"` {
+				failed++
+				require.NotEqual(t, "1", got[2*keys+i], "the GET of key %d has got %s", i, got[2*i+1])
+			}
+		}
+		require.Positive(t, failed)
+	})
 }
 
 func TestNoPipelineDeletesAValueThatItFindsDamaged(t *testing.T) {

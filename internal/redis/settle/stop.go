@@ -31,6 +31,9 @@ type Stop struct {
 	since   time.Duration // of that scope
 	unread  Unread
 	readAt  time.Duration // of the last failed read
+
+	drainedAt time.Duration // see Drained
+	keptUpAt  time.Duration // since then, the socket has often been empty
 }
 
 // scope is a class of requests. Each one is more than the one before.
@@ -174,9 +177,6 @@ func (s *Stop) Silence() {
 // CaughtUp notes that all input is answered, but more is arriving. After some time that is the input of other callers on a shared
 // connection. It returns whether the connection must end, because its library may repeat any write.
 func (s *Stop) CaughtUp(now time.Duration) (ends bool) {
-	if now-s.readAt > maxStop {
-		s.unread = Unread{}
-	}
 	if s.resumes || now-s.since <= maxStop {
 		return false
 	}
@@ -184,4 +184,16 @@ func (s *Stop) CaughtUp(now time.Duration) (ends bool) {
 		s.endScope()
 	}
 	return s.scope != nothing
+}
+
+// Drained notes that the socket had no more input than the bytes that have just arrived. A pipeline may wait there for any time, as
+// during an outage. So the failed reads are forgotten only when the member has kept up with the client for a while.
+func (s *Stop) Drained(now time.Duration) {
+	if now-s.drainedAt > maxStop {
+		s.keptUpAt = now
+	}
+	s.drainedAt = now
+	if now-max(s.readAt, s.keptUpAt) > maxStop {
+		s.unread = Unread{}
+	}
 }

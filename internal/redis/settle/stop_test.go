@@ -25,9 +25,12 @@ func TestAFailedReadStopsOnlyTheWritesToItsKeys(t *testing.T) {
 	require.Empty(t, stop.Refusal(change("other"), 0))
 	require.Empty(t, stop.Refusal(settle.Request{Logged: true, Keys: key("k")}, 0), "the read of a proxy")
 
-	require.False(t, stop.CaughtUp(time.Second/2))
-	require.NotEmpty(t, stop.Refusal(change("k"), time.Hour), "the rest of the pipeline may be far behind")
 	require.False(t, stop.CaughtUp(2*time.Second), "a shared connection stays open")
+	for _, now := range []time.Duration{time.Second / 2, time.Minute, time.Minute + time.Second} {
+		stop.Drained(now)
+		require.NotEmpty(t, stop.Refusal(change("k"), time.Hour), "the rest of the pipeline may be far behind")
+	}
+	stop.Drained(time.Minute + 2*time.Second)
 	require.False(t, stop.IsActive())
 }
 

@@ -262,6 +262,9 @@ func (in *Input) gather() bool {
 // MayHaveMore reports whether the last read has probably left a part of the pipeline in the socket.
 func (in *Input) MayHaveMore() bool { return in.filled || in.reader.Partial() }
 
+// Drained reports whether the last read has taken all bytes that had arrived.
+func (in *Input) Drained() bool { return !in.filled }
+
 // Pipeline returns the number of the present pipeline, from 1 on. The protocol marks no end of a pipeline, so that is the moment
 // at which all that has arrived is answered.
 func (in *Input) Pipeline() uint64 { return in.answered + 1 }

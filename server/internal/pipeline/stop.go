@@ -127,6 +127,9 @@ func (s *stop) awaitPipeline() (more bool) {
 			return false
 		}
 	}
+	if s.conn.In.Drained() {
+		s.Drained(s.member.Node.Uptime())
+	}
 	if ends := s.CaughtUp(s.member.Node.Uptime()); ends {
 		s.conn.Quit()
 	}
