@@ -3,9 +3,11 @@ package pipeline
 import (
 	"slices"
 	"strconv"
+	"time"
 
 	"diskv/internal/redis/resp"
 	"diskv/replica"
+	"diskv/server/internal/barrier"
 	"diskv/server/internal/command"
 	"diskv/server/node"
 )
@@ -16,6 +18,9 @@ import (
 
 // maxUseKeys bounds the keys in one question.
 const maxUseKeys = maxBatch
+
+// catchUpForUses bounds the wait for the latest writes. Without a leader, the reads themselves wait on.
+const catchUpForUses = time.Second
 
 type databaseKey struct {
 	db  uint8
@@ -34,11 +39,12 @@ func (e *executor) fetchUses(reqs []request) {
 		}
 	}
 	for part := range slices.Chunk(keys, maxUseKeys) {
-		e.member.fetchUses(part)
+		e.member.fetchUses(part, e.batch.kind == staleReads)
 	}
 }
 
-func (m *Member) fetchUses(keys []databaseKey) {
+// fetchUses notes the uses of some keys. stale means that the reads will not wait for the latest writes.
+func (m *Member) fetchUses(keys []databaseKey, stale bool) {
 	others := m.Router.Siblings()
 	if len(others) == 0 {
 		return
@@ -49,6 +55,9 @@ func (m *Member) fetchUses(keys []databaseKey) {
 	}
 	replies := m.Router.AskMembers(others, question)
 	replies = slices.DeleteFunc(replies, func(reply resp.Value) bool { return len(reply.Elems) != 2*len(keys) })
+	if !stale { // a use counts only for its version of the key, which this member may yet lack
+		barrier.Await(m.Node, catchUpForUses, nil)
+	}
 	_ = m.Node.DoBetweenCommands(func(r *replica.Replica) { // a member that has stopped refuses the batch too
 		now, _ := r.LeaderTime()
 		for _, reply := range replies {
