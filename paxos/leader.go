@@ -380,11 +380,6 @@ func (c *Core) Announce(id ReplicaID, s Slot) {
 	c.lead.peers[id].awaited = max(c.lead.peers[id].awaited, s)
 }
 
-// AnnounceSent is [Core.Announce] for the chosen slots that each member has been sent. It ends no wait of the reserve.
-func (c *Core) AnnounceSent() {
-	c.peers(func(id ReplicaID) { c.Announce(id, min(c.commit, c.lead.peers[id].next-1)) })
-}
-
 // learnerMessages limits the unanswered data on its way to a recovering member,
 // as a multiple of MessageBytes.
 const learnerMessages = 2

@@ -39,7 +39,6 @@ import (
 //	log-read id=0       answers the oldest read of the log on disk
 //	lost id=0 to=1      reports a possible loss of messages from 0 to 1
 //	serving id=0 to=1   tells leader 0 that member 1 has clients
-//	announce id=0       lets leader 0 announce its commit index, as every 10 ms
 //	transfer id=0
 //	change id=0 voters=(0,1) [joining=(3,4)]           proposes the next membership
 //	state [0 1]
@@ -140,8 +139,6 @@ func (c *cluster) nodeCommand(d *datadriven.TestData, n *node) string {
 		for _, a := range values(d) {
 			n.core.Read(uint64(c.number(a)))
 		}
-	case "announce":
-		n.core.AnnounceSent()
 	case "serving":
 		n.core.Serving(c.node(d, "to").id)
 	case "sync":

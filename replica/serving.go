@@ -104,7 +104,9 @@ func (r *Replica) tickSharing() {
 	}
 	r.applyLag.sharedAt = r.now.Mono
 	if r.leading {
-		r.core.AnnounceSent()
+		for id := range r.others().All() {
+			r.core.Announce(id, min(r.core.Commit(), r.core.Held(id))) // a later slot would cut the batch of the reserve short
+		}
 	}
 	if m := r.machine.sampling; m != nil {
 		if list := m.TakeSamples(r.others() != 0); len(list) > 0 {

@@ -143,7 +143,10 @@ func (t *Table) dropHeld(id ID) {
 
 // Get returns a session, or the zero value.
 func (t *Table) Get(id ID) Session {
-	e, _ := ordered.Of(t.sessions()).Get(Session{ID: id})
+	if t.recent.ID == id {
+		return t.recent
+	}
+	e, _ := ordered.Of(t.all).Get(Session{ID: id})
 	return e
 }
 

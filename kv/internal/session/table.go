@@ -108,7 +108,7 @@ type Table struct {
 	bytes  int64
 	usage  usage
 	// recent is the session that was stored last. It is zero after any removal. The later operations of a round change only this
-	// copy, and set isAhead. So whoever needs more than the ids takes the tree from [Table.sessions].
+	// copy, and set isAhead. So whoever may need that session takes the tree from [Table.sessions].
 	recent  Session
 	isAhead bool
 }
@@ -196,7 +196,7 @@ func (t *Table) admit(id ID, seq uint64, owner string, now int64, inRound bool) 
 	last, known := &t.recent, true
 	if last.ID != id {
 		var stored Session
-		stored, known = ordered.Of(t.sessions()).Get(Session{ID: id})
+		stored, known = ordered.Of(t.all).Get(Session{ID: id})
 		last = &stored
 	}
 	owner = cmp.Or(owner, last.Owner)

@@ -17,7 +17,10 @@ const errWaitSpent = "TRYAGAIN the wait has found nothing, and has used up its n
 
 // beginRun takes a command if it is the head of a relay's run.
 func (r *resolver) beginRun(args [][]byte) (isHead bool) {
-	return r.session.Relay && r.run.Begin(args)
+	if !r.session.Relay {
+		return false
+	}
+	return r.run.Begin(args)
 }
 
 // parseSession parses the session of an operation. Most operations have that of the one before.
