@@ -26,7 +26,8 @@ type room struct {
 	gaveUp      bool // and does not vote yet
 	crossed     bool // the disk is cramped even for the first copy after the faults; see crossing.go
 
-	request uint64 // the last Output.Verify
+	request  uint64 // the last Output.Verify
+	scrubbed bool   // the values were intact at the last such scrub
 }
 
 // maxMakingRoom extends maxSettle for each member that has to give up its data.
@@ -90,7 +91,15 @@ func (d *disk) lacksValues() bool { return d.newestSnapshot() < d.values.discard
 // discardValues checks a member that gives up its value files, and starts it again without them.
 func (n *node) discardValues(newest paxos.Slot) {
 	w := n.w
-	holds := func(o *node) bool { return o != n && o.disk.newestSnapshot() > newest && o.hasIntactValues() }
+	// No protocol can know of rot behind a scrub. The values must then be intact at the keeper, which has the same ones or newer ones.
+	rottedUnseen := func(o *node) bool {
+		keeper := w.values.keeper
+		seen := slices.ContainsFunc(o.namedFiles(), func(f *valueFile) bool { return f.damaged })
+		return o.disk.room.scrubbed && !seen && keeper != nil && keeper != n && keeper.hasIntactValues()
+	}
+	holds := func(o *node) bool {
+		return o != n && o.disk.newestSnapshot() > newest && (o.hasIntactValues() || rottedUnseen(o))
+	}
 	if w.choose(holds) == nil {
 		w.fail("member %v gives up its values, although no other member has a newer snapshot with intact ones", n)
 	}
@@ -140,6 +149,7 @@ func (n *node) verify(request uint64) {
 		}
 		n.disk.values.scrub()
 		sound := n.hasSoundValues()
+		n.disk.room.scrubbed = n.hasIntactValues()
 		n.w.mark("files verified for a member that gives up data")
 		n.put(func(r *replica.Replica) { r.FilesVerified(request, sound) })
 		if !sound {
