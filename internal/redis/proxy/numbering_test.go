@@ -16,12 +16,7 @@ func (c talk) greetWithRuns() {
 // seededWithRuns is seeded for such a member.
 func seededWithRuns(t *testing.T, pipeline string) talk {
 	t.Helper()
-	s := newScript(t)
-	c := talk{s.Open(), s}
-	c.say(strings.Split(pipeline, ", ")...)
-	c.greetWithRuns()
-	c.seed("1")
-	return c
+	return seededAfter(t, pipeline, talk.greetWithRuns)
 }
 
 func TestOneHeadNumbersARun(t *testing.T) {

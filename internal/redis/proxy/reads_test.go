@@ -16,10 +16,16 @@ const (
 // seeded returns a connection that has sent a pipeline with a write at its head.
 func seeded(t *testing.T, pipeline string) talk {
 	t.Helper()
+	return seededAfter(t, pipeline, talk.greet)
+}
+
+// seededAfter is seeded with another greeting.
+func seededAfter(t *testing.T, pipeline string, greet func(talk)) talk {
+	t.Helper()
 	s := newScript(t)
 	c := talk{s.Open(), s}
 	c.say(strings.Split(pipeline, ", ")...)
-	c.greet()
+	greet(c)
 	c.seed("1")
 	return c
 }
