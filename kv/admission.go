@@ -44,7 +44,13 @@ func (s *Store) shortages(cmd *Command, a *exec.Request) (f shortage.Facts) {
 	f.LowDisk = cmd.LowDisk
 	f.FewReplicas = cmd.FewReplicas
 	f.Draining = s.drain.InUse()
+	f.LongList = s.setup.Settings.MaxListBytes != 0 && a.Grows && s.pushesToLongList(cmd, a)
 	return f
+}
+
+func (s *Store) pushesToLongList(cmd *Command, a *exec.Request) bool {
+	lists := shortage.Lists{Limit: s.setup.Settings.MaxListBytes, DBs: &s.space.DBs, Now: s.now()}
+	return lists.Refuse(cmd, &a.Admission)
 }
 
 // checkShortage decides whether a command must not run now, outside scripts.

@@ -86,6 +86,7 @@ type row struct {
 // Such a refusal does not prove that an earlier copy of the command has not run.
 var table = []row{
 	{named(OutOfMemory), noMemory | AtMaxmemory | QuotesMaxmemory},
+	{named(LongList), noMemory},
 	{named(NoWorkingMemory), noMemory | exceeded},
 	{named(UploadExceedsMemory), noMemory | exceeded | precedesLog},
 	{named(ReadExceedsMemoryFormat), noMemory},

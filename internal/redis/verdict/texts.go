@@ -11,6 +11,8 @@ const Discarded = "EXECABORT Transaction discarded because of: "
 const (
 	// OutOfMemory refuses a command that may grow the data, above the data limit.
 	OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'."
+	// LongList refuses a push to a list above max-list-bytes.
+	LongList = "OOM the list is larger than max-list-bytes, so it takes no pushes: let its workers catch up, or raise the limit with CONFIG SET"
 	// NoWorkingMemory undoes a command that has needed too much memory while it ran.
 	NoWorkingMemory = "OOM not executed: the command needs more working memory than its share of --max-memory; split it up, or raise --max-memory"
 	// UploadExceedsMemory refuses a large command before it goes to the other members in pieces.

@@ -86,6 +86,7 @@ var GroupSettings = []*GroupSetting{
 	groupSetting("list-max-listpack-size", IntegerSyntax(math.MinInt32, math.MaxInt32), func(g *command.Settings) *int64 { return &g.ListSize }, release.Second),
 	groupSetting("local-reads", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads),
 	groupSetting("log-clients", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients),
+	groupSetting("max-list-bytes", anySize, func(g *command.Settings) *int64 { return &g.MaxListBytes }, release.ListLimits),
 	groupSetting("maxmemory", anySize, func(g *command.Settings) *int64 { return &g.MaxMemory }, release.Second),
 	groupSetting("maxmemory-policy", policySyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Policy) }, release.First),
 	groupSetting("notify-keyspace-events", eventSyntax, func(g *command.Settings) *int64 { return (*int64)(&g.Events) }, release.First),

@@ -15,6 +15,7 @@ type Facts struct {
 	FewReplicas bool // the command has the mark [request.Command.FewReplicas]
 	Full        bool // [Memory.FullForClients] without a reserve; it matters only to a command that grows
 	Draining    bool // [DrainReserve.InUse]
+	LongList    bool // [Lists.Refuse]
 }
 
 // None reports whether no shortage applies. [Check] would then pass any command, so nobody needs to collect a [State].
@@ -51,6 +52,7 @@ func Check(f Facts, s *State, cmd *request.Command, a *request.Admission) Verdic
 	case cmd.Waiting || cmd.Purpose == request.ForRefund: // a blocked client was checked when it began, and a refund must not fail
 	case a.Grows:
 		l.memory, l.disk, v.Work = s.lacksForGrowth(f, cmd.Args, a)
+		l.longList = f.LongList
 	default:
 		l.drainReserve = s.Memory.PausesWorker(a.Spec, cmd.Args)
 	}
@@ -69,6 +71,7 @@ type lacks struct {
 	readOnly     bool // the group follows a source
 	disk         bool // the command gets no more disk space
 	memory       bool // the command gets no more memory
+	longList     bool // the command pushes to a list above max-list-bytes
 	drainReserve bool // the command takes a job, and the workers have used up their reserve
 	replicas     bool // min-replicas-to-write is not met
 	inScript     bool
@@ -86,6 +89,8 @@ func (l lacks) refusal(a *request.Admission) string {
 		return verdict.NoReplicas
 	case a.Grows && l.memory:
 		return command.OutOfMemory
+	case l.longList:
+		return verdict.LongList
 	case l.drainReserve:
 		return command.OutOfMemory
 	case lacksReplicas:
