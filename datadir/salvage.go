@@ -77,7 +77,7 @@ func lostAmong(next func() ([]byte, error), disk *valuefile.Scratch) (lost []Los
 			db = rec.DB
 		}
 		for _, d := range rec.Damaged {
-			if errors.Is(d, valuefile.ErrSkipped) {
+			if errors.Is(d.DamageError, valuefile.ErrSkipped) {
 				continue
 			}
 			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), value: lostValueOf(d.Name)})

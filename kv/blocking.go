@@ -163,7 +163,7 @@ func (s *Store) look(db uint8, look func(c *command.Call)) error {
 	return p.Budget.Missing()
 }
 
-var inspectionSpec Spec
+var inspectionSpec = Spec{Flags: command.TakesSealed}
 
 // mayWait reports whether only a lack of elements can keep a new waiter from succeeding.
 // Otherwise it needs an ordinary execution, which reports its error or reads a history.
@@ -237,7 +237,7 @@ func countElements(c *command.Call, key []byte, from waitKind) int64 {
 	switch from.kind {
 	case TypeList:
 		l := draft.Open(c, key, TypeList)
-		return int64(l.Len())
+		return int64(l.Count())
 	case TypeZSet:
 		z := draft.OpenSortedSet(c, key)
 		return int64(z.Len())

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/inspect"
 	"diskv/kv/internal/work"
 	"diskv/shard"
 )
@@ -33,8 +34,8 @@ func RequireValue(t *testing.T, s *Store, key []byte) {
 	t.Helper()
 	if it, found := s.space.DBs[0].Get(shard.Of(key), key); found && it.Kind() != TypeString {
 		it = withValue(s, it)
-		entries := it.Entries()
-		require.Equal(t, entries.Small(), it.Large() == nil)
-		require.NoError(t, (&Collection{Kind: it.Kind(), Entries: entries}).Check())
+		v := inspect.CollectionOf(it, s.space.Files())
+		require.True(t, it.IsSealed() || v.Entries.Small() == (it.Large() == nil))
+		require.NoError(t, v.Check())
 	}
 }

@@ -9,9 +9,11 @@ import (
 	"io"
 	"iter"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/record"
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/inspect"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/scripting"
 	"diskv/kv/internal/types"
@@ -55,7 +57,7 @@ func (m *Image) DataDigest() []byte {
 			if !ok {
 				return false
 			}
-			mixDigest(all, append(append(valueDigest(it), db.Number), it.Key()...))
+			mixDigest(all, append(append(m.valueDigest(it), db.Number), it.Key()...))
 			return true
 		})
 	}
@@ -65,25 +67,31 @@ func (m *Image) DataDigest() []byte {
 // ValueDigest returns a fingerprint of a key's value. It is zero for an absent key.
 func (m *Image) ValueDigest(db uint8, key []byte) []byte {
 	if it, ok := m.get(db, key); ok {
-		return valueDigest(it)
+		return m.valueDigest(it)
 	}
 	return make([]byte, sha1.Size)
 }
 
 // valueDigest covers the type, the value, and whether it and its fields expire. Equal values have equal
 // digests in any form.
-func valueDigest(it keyspace.Item) []byte {
+func (m *Image) valueDigest(it keyspace.Item) []byte {
 	h := sha1.New()
 	h.Write([]byte{byte(it.Kind()), byte(min(it.Expiry(), 1))})
 	if it.Kind() == TypeString {
 		h.Write(it.Value())
 		return h.Sum(nil)
 	}
-	entries, unordered := it.Entries(), make([]byte, sha1.Size)
-	if t, ok := types.Of(it.Kind()).(value.Digester); ok {
-		t.Digest(&entries, func(b []byte) { h.Write(b) }, func(b []byte) { mixDigest(unordered, b) })
-	} else {
-		for _, e := range entries.Forward(0, entries.Len()) {
+	v, unordered := inspect.CollectionOf(it, m.view.Files), make([]byte, sha1.Size)
+	switch t, ok := types.Of(it.Kind()).(value.Digester); {
+	case ok:
+		t.Digest(&v.Entries, func(b []byte) { h.Write(b) }, func(b []byte) { mixDigest(unordered, b) })
+	case it.Kind() == TypeList:
+		for element := range v.ListElements(false) {
+			h.Write(seq.Entry{Key: element}.Append(nil))
+		}
+		m.failure = cmp.Or(m.failure, v.Err())
+	default:
+		for _, e := range v.Entries.Forward(0, v.Entries.Len()) {
 			h.Write(e.Append(nil))
 		}
 	}

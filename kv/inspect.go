@@ -49,7 +49,7 @@ func (s *Store) CheckCollections() (err error) {
 			if err != nil {
 				return false
 			}
-			err = (&Collection{Kind: it.Kind(), Entries: it.Entries()}).Check()
+			err = inspect.CollectionOf(it, s.space.Files()).Check()
 			if err != nil {
 				err = quoted.Errorf("%v %.200q in database %d is inconsistent: %w", it.Kind(), it.Key(), db, err)
 			}

@@ -187,7 +187,7 @@ func (ps *pins) recordChanges(space *keyspace.Space, budget *work.Budget) {
 		case !c.Existed:
 		case c.Before.Cold():
 			ps.addWhole(p, c.Before.Changed(), int64(keyspace.ItemMemory+keyspace.StubMemory+len(c.Before.Key())))
-		case c.Before.Large() == nil:
+		case !c.Before.IsLarge():
 			ps.addWhole(p, c.Before.Changed(), c.Before.Size())
 		default:
 			ps.recordLarge(p, c, &effort)
@@ -197,14 +197,14 @@ func (ps *pins) recordChanges(space *keyspace.Space, budget *work.Budget) {
 
 // recordLarge counts the nodes of a large value that its key has lost in the present command.
 func (ps *pins) recordLarge(p *pin, c *keyspace.Change, effort *int) {
-	key := c.Before.Key()
-	own, has := p.portionOf(string(key), c.Before.Changed(), c.Before.Size())
+	key, size := c.Before.Key(), c.Before.Size()-c.Before.Spillable().Cold
+	own, has := p.portionOf(string(key), c.Before.Changed(), size)
 	if !has || own.bytes == own.size || own.command == ps.commands && c.Before.Changed() > p.slot {
 		return
 	}
-	lost := c.Before.Size()
+	lost := size
 	if now, exists := c.DB.Get(shard.Of(key), key); exists && now.Piece.Tree() != nil {
-		lost = int64(seq.Unshared(c.Before.Large(), now.Large(), effort))
+		lost = int64(seq.Unshared(c.Before.Piece.Tree(), now.Piece.Tree(), effort))
 	}
 	own.command = ps.commands
 	p.bytes += own.add(lost)

@@ -158,11 +158,8 @@ var indexRecords = []byte{image.Index, image.Postings, image.IndexOrder, image.I
 
 // heapOf returns about the memory of an item in bytes.
 func heapOf(it keyspace.Item) int64 {
-	value := it.ValueLen()
-	if it.Cold() {
-		value = keyspace.StubMemory
-	}
-	return int64(keyspace.ItemMemory + len(it.Key()) + value)
+	value := int64(it.ValueLen()) - it.Spillable().InFiles(keyspace.StubMemory)
+	return int64(keyspace.ItemMemory+len(it.Key())) + value
 }
 
 // isDamaged reads the value of an item if it lies in a suspect file.

@@ -336,6 +336,10 @@ func (d *declared) keys(db *keyspace.Database, spec *Spec, args [][]byte) {
 			continue
 		}
 		needed := loads || compares && it.Kind() != TypeString || indexes.Hold(db.Number, it)
+		if it.IsSealed() {
+			isTarget := spec.Flags&command.Moves != 0 && i > spec.FirstKey
+			needed = command.OpensBlocks(spec) && !isTarget
+		}
 		if needed {
 			d.visit(it)
 		}

@@ -27,6 +27,8 @@ type valuesTrial struct {
 	supplied  []*cold.Fetch
 	now       int64
 	postponed int // queries
+
+	workingMemory int64
 }
 
 // moduleLines complete package mix. # stands for a small number, and % for a long word.
@@ -64,20 +66,24 @@ func (v *valuesTrial) await(fetches []*cold.Fetch, logged bool) error {
 	return cold.ErrLater
 }
 
-// apply runs a command in a new slot.
-func (v *valuesTrial) apply(a [][]byte) {
+// apply runs a command in a new slot, and returns its reply.
+func (v *valuesTrial) apply(a [][]byte) string {
 	v.now += int64(30 * time.Millisecond)
 	var outcomes [2][]any
 	for i, r := range []*feedReader{v.hot, v.cold} {
 		s := r.store
 		before := s.Work()
 		s.LimitMemory(0)
-		s.LimitWorkingMemory(1 << 20)
+		s.LimitWorkingMemory(v.workingMemory)
 		s.Begin(s.Slot()+1, v.now)
 		reply := s.Apply(nil, new(kv.Command{Args: a}).Append(nil))
-		outcomes[i] = []any{string(reply), s.Work() - before, s.Effects(), s.Memory(), s.Values().Spared(), string(r.bytes())}
+		outcomes[i] = []any{string(reply), s.Work() - before, s.Effects(), s.Memory(), s.Values().Spared()}
+		if r.t != nil {
+			outcomes[i] = append(outcomes[i], string(r.bytes()))
+		}
 	}
 	require.Equal(v.t, outcomes[0], outcomes[1], "%.60q", a)
+	return outcomes[0][0].(string)
 }
 
 // query runs a read, unless its reply depends on the member.
@@ -121,6 +127,10 @@ func (v *valuesTrial) step() {
 	}
 	v.apply(a)
 	v.release()
+	v.advanceSpill()
+}
+
+func (v *valuesTrial) advanceSpill() {
 	if v.spill == nil {
 		v.spill = v.cold.store.Values().Spill()
 	} else if v.spill.Adopt() {
@@ -145,7 +155,7 @@ func TestPlaceOfAValueChangesNoOutcome(t *testing.T) {
 		m, disk := newMachine(t), new(coldtest.Disk)
 		m.store.RaiseLevel(release.Current)
 		m.do(valuesOnDisk)
-		v := &valuesTrial{t: t, random: rand.New(rand.NewPCG(uint64(seed), 52)), hot: m.startFeed(), config: tightConfig(disk), now: m.now}
+		v := &valuesTrial{t: t, random: rand.New(rand.NewPCG(uint64(seed), 52)), hot: m.startFeed(), config: tightConfig(disk), now: m.now, workingMemory: 1 << 20}
 		v.cold = readFeed(t, copyOf(t, m.store))
 		v.config.Memory += int64(seed % 2 << 17)
 		for range 6 {

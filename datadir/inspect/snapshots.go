@@ -149,7 +149,7 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 		}
 	}
 	for _, lost := range rec.Damaged {
-		if err := visit(d.lostKey(n, lost)); err != nil {
+		if err := visit(d.lostKey(n, lost.DamageError)); err != nil {
 			return err
 		}
 	}

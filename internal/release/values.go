@@ -6,3 +6,6 @@ const ValuesOnDisk = Fourth
 
 // ListLimits adds the setting max-list-bytes.
 const ListLimits = Eighth
+
+// SealedLists adds the setting list-spill-bytes. Above it, a push packs the middle of a list into blocks, which images keep.
+const SealedLists = Eighth

@@ -103,6 +103,11 @@ func NewTree(kind uint8, key []byte, tree *seq.Seq, expiry int64) Piece {
 	return newBox(kindWord(kind), box{key: bytes.Clone(key), tree: tree, expiry: expiry})
 }
 
+// Share returns a piece that aliases a key, a value and a tree. The tree may be nil.
+func Share(kind uint8, key, value []byte, tree *seq.Seq, expiry int64) Piece {
+	return newBox(kindWord(kind), box{key: key, value: value, tree: tree, expiry: expiry})
+}
+
 // WithTree returns a new piece with the key and kind of p, which has a tree, and with a copy of
 // another root. It uses the memory of spare, or takes one allocation if that is the zero Piece.
 func (p Piece) WithTree(tree *seq.Seq, expiry int64, spare Piece) Piece {
@@ -198,7 +203,7 @@ func Prefetch[T ~struct{ Piece Piece }](items []T) (sum byte) {
 	return sum
 }
 
-// Value returns the value. It is empty in a piece with a tree.
+// Value returns the value. Beside a tree, only [Share] can give it one.
 func (p Piece) Value() []byte {
 	switch w := p.word(); {
 	case p.head == nil:

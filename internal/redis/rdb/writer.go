@@ -53,6 +53,14 @@ func writePayload(kind Kind, version uint16, write func(*Writer), emit func(piec
 // Count writes a number of elements, or the length of a string.
 func (w *Writer) Count(n int) { w.buffer = appendCount(w.buffer, n) }
 
+// List adds a value of [KindList] with n elements.
+func (w *Writer) List(n int, elements iter.Seq[[]byte]) {
+	w.Count(n)
+	for element := range elements {
+		w.String(element)
+	}
+}
+
 // String writes a length and its bytes.
 func (w *Writer) String(s []byte) {
 	w.Count(len(s))

@@ -115,6 +115,7 @@ var table = []row{
 	{named(TooLargeToHold), exceeded},
 	{named(ScriptAbortedFormat), aborted},
 	{named(ClosesWayBackFormat), aborted},
+	{named(SealedListFormat), aborted},
 	{named(UploadIncomplete), aborted},
 	{named(UploadGivenUp), aborted},
 	{named(Uncountable), aborted},

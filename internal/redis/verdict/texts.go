@@ -70,9 +70,11 @@ const (
 	// also have "script exceeded its budget" and "the reply of the script has 9000 bytes, more than max-value-bytes".
 	ScriptAbortedFormat = "ERR not executed: %v; nothing has changed"
 	ClosesWayBackFormat = "ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first"
-	UploadIncomplete    = "ERR not executed: the group has dropped the pieces of this large command; send it again"
-	UploadGivenUp       = "ERR not executed: its member has given up this large command"
-	Uncountable         = "ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
+	SealedListFormat    = "ERR not executed: %s needs the whole list, but list-spill-bytes has moved its middle to disk: " +
+		"until the list is short again, use pushes, pops, LMOVE, LLEN, LINDEX, LRANGE or LTRIM"
+	UploadIncomplete = "ERR not executed: the group has dropped the pieces of this large command; send it again"
+	UploadGivenUp    = "ERR not executed: its member has given up this large command"
+	Uncountable      = "ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
 		"to count them all: pass the channel as an argument"
 	// ValueLostFormat takes a DamageError of package cold: `the value of key "k" is damaged at offset 0 of value file ...`.
 	ValueLostFormat = "IOERR not executed: %v: SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup"

@@ -15,12 +15,12 @@ type Key struct {
 	Name    []byte // may alias the store
 	Type    string // as in TYPE; empty: the key does not exist
 	Memory  int64  // bytes
-	Disk    int64  // bytes of a value on disk
+	Disk    int64  // bytes of a value on disk, or of the middle of a list
 	Expires bool
 	Changed uint64 // the slot of its last change
 
 	Queue   bool // it is a list, a sorted set or a stream
-	Counted bool // it is a queue with a known length; one on disk has none
+	Counted bool // it is a queue with a known length; one that is wholly on disk has none
 	Length  int64
 	// Backlog is the length, or for a stream with consumer groups the largest lag of a group.
 	Backlog int64
@@ -72,7 +72,7 @@ func (c *Census) Add(k *Key) {
 	c.prefixes.add(k)
 	switch {
 	case !k.Queue:
-	case k.Disk > 0:
+	case k.Disk > 0 && !k.Counted:
 		c.coldQueue.add(k, k.Disk, coldQueues)
 	default:
 		c.rankingOf(k.Type).add(k, k.Backlog, LongestQueues)

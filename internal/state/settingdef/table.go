@@ -116,6 +116,8 @@ var Topics = []Topic{
 			Help: "idle time that lowers that counter by one; 0 never lowers it"},
 		{Name: "values-on-disk", Scope: Group, Unit: Switch, Default: "no",
 			Help: "move values to disk, so that the data can exceed the memory"},
+		{Name: "list-spill-bytes", Scope: Group, Unit: Bytes, Default: "0",
+			Help: "with values-on-disk, size of a list above which its middle moves to disk, where LREM and some other commands fail; 0 means never"},
 		{Name: "max-list-bytes", Scope: Group, Unit: Bytes, Default: "0",
 			Help: "size of a list above which pushes to it are refused, so that one queue cannot fill the group; 0 means no limit"},
 	}},

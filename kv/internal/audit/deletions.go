@@ -175,7 +175,9 @@ func (d *Deletions) countChange(change *keyspace.Change, j *keyspace.Journal) {
 		if change.Loss.Bytes >= keyspace.FewBytes {
 			d.effect.CountLargeKey(int(change.DB.Number), change.Before.Key())
 		}
-		if tree := change.Before.Piece.Tree(); tree != nil {
+		if change.Before.IsSealed() {
+			d.effect.Elements += int64(change.Before.Count())
+		} else if tree := change.Before.Piece.Tree(); tree != nil {
 			d.effect.Elements += int64(tree.Len())
 		}
 	}

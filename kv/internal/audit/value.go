@@ -20,7 +20,7 @@ func ValueOf(space *keyspace.Space, it keyspace.Item, wallOffset int64) Value {
 		return Value{}
 	}
 	v := Value{item: it, wallOffset: wallOffset}
-	if it.Cold() {
+	if it.Cold() || it.IsSealed() {
 		v.files = space.Files()
 	}
 	return v
@@ -39,6 +39,9 @@ func (v Value) Type() keyspace.Type { return v.item.Kind() }
 
 // Bytes returns the size of the value, without loading it.
 func (v Value) Bytes() int { return v.item.ValueLen() }
+
+// IsSealed reports whether the value is a list whose middle may be on disk. It may be larger than the memory.
+func (v Value) IsSealed() bool { return v.item.IsSealed() }
 
 // Deadline returns the date of the key's expiry in ms since the Unix epoch, or 0.
 func (v Value) Deadline() int64 {
@@ -72,7 +75,7 @@ func (v Value) Load() (inspect.Item, error) {
 	if it.Kind() == keyspace.TypeString {
 		loaded.Value = it.Value()
 	} else {
-		loaded.Collection = &inspect.Collection{Kind: it.Kind(), Entries: it.Entries()}
+		loaded.Collection = inspect.CollectionOf(it, v.files)
 	}
 	return loaded, nil
 }

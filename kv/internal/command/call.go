@@ -89,6 +89,8 @@ type Call struct {
 	// WrongType is set by the first value of a wrong type. The command then
 	// changes nothing more, and [Call.Run] replaces its reply.
 	WrongType bool
+	// MaySendBack marks a logged read that runs again as a query if it overdraws its budget.
+	MaySendBack bool
 	// InScript marks a command that a script has called.
 	InScript bool
 	// StopsAtChange marks a write in a dry run that must call [Call.NeedLog] before its first change.
@@ -325,7 +327,10 @@ func (c *Call) StoreCopy(key []byte, of keyspace.Item) {
 	c.Note(key, keyspace.Discarded)
 	c.notifyRecreated(key)
 	switch {
-	case !c.Spend(c.Budget.Find(key) + c.Prices().Bytes(len(of.Flat()))):
+	case !c.Spend(c.Budget.Find(key) + c.Prices().Bytes(of.FlatLen())):
+	case of.IsSealed():
+		c.ShareTrees()
+		c.put(keyspace.NewSealed(key, new(of.Sealed()), of.Expiry()), (*keyspace.Space).PutShared)
 	case of.Large() != nil:
 		c.ShareTrees()
 		c.Budget.Share(of.Key())

@@ -63,6 +63,7 @@ const (
 	ByLog                                             // a script gets its true reply only in the log
 	Moves                                             // has DenyOOM, but only moves an element of a list to the key in its second argument
 	ArityOnly                                         // has nothing to check but its arity, so its function never sees [Call.Checking]
+	TakesSealed                                       // works on a sealed list; any other command that opens one is refused
 	endOfPrivateFlags
 )
 

@@ -1,6 +1,14 @@
 package command
 
-import "diskv/kv/internal/keyspace"
+import (
+	"fmt"
+	"strings"
+
+	"diskv/internal/redis/verdict"
+	"diskv/kv/internal/blocks"
+	"diskv/kv/internal/keyspace"
+	"diskv/kv/internal/work"
+)
 
 // Get returns the item of a key with its value, whatever its type, unless the key is absent or expired.
 func (c *Call) Get(key []byte) (keyspace.Item, bool) {
@@ -45,6 +53,44 @@ func (c *Call) payForValue(it keyspace.Item) bool {
 		c.Budget.Open(c.DB.Number, it.Key(), n)
 	}
 	return c.Budget.Hold(n)
+}
+
+// LoadBlock returns the value of a block of the list at a key, or nil if the command must stop. The price is the same wherever it is.
+func (c *Call) LoadBlock(key []byte, b blocks.Block) []byte {
+	if c.MaySendBack { // if no member could read the block, a logged read would stop them all
+		c.Budget.Abandon(verdict.LongRead)
+	}
+	price := c.Prices().Step * b.Elements
+	if c.Logged || c.InScript {
+		price += work.Fetch + int(b.Ref.Length)
+	}
+	c.Budget.Wrote(-price)
+	if !c.Spend(price) {
+		return nil
+	}
+	c.Lookups.Opened++
+	if b.Value != nil {
+		return b.Value
+	}
+	if c.Space == nil {
+		c.Lookups.Fetched++
+	}
+	loaded, err := c.DB.Load(keyspace.BlockItem(key, b), c.Budget)
+	if err != nil {
+		return nil
+	}
+	return loaded.Flat()
+}
+
+// RefuseSealed ends a command that needs a whole list, and has met a sealed one. Its transaction or script is undone too.
+func (c *Call) RefuseSealed() {
+	c.Budget.Abandon(fmt.Sprintf(verdict.SealedListFormat, strings.ToUpper(c.Spec.Name)))
+}
+
+// OpensBlocks reports whether a write is likely to need the blocks next to the ends of its list.
+func OpensBlocks(s *Spec) bool {
+	isPush := s.Flags&(DenyOOM|Moves) == DenyOOM
+	return s.RunsScript() || s.Flags&(TakesSealed|Write) == TakesSealed|Write && !isPush
 }
 
 // LoadsValues reports whether a command is likely to open the values of its keys.

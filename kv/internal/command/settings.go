@@ -72,6 +72,7 @@ type Settings struct {
 	TimeLimit         int64 // of a command, in ms
 	MaxMemory         int64 // 0: only --max-memory limits the state
 	MaxListBytes      int64 // 0: no limit
+	ListSpillBytes    int64 // 0: no list is sealed
 	StandaloneReplies int64 // 1: yes
 	LocalReads        int64 // 1: yes
 	LogClients        int64 // 1: yes

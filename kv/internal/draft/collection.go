@@ -9,6 +9,7 @@ import (
 
 	"diskv/internal/data/seq"
 	"diskv/internal/release"
+	"diskv/kv/internal/blocks"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -28,6 +29,7 @@ type Collection struct {
 	Existed bool
 	Changed bool
 	Entries seq.Seq
+	Blocks  *blocks.Summary // nil unless it is a sealed list, whose entries have rows; see sealed.go
 
 	stored   keyspace.Item // at the opening; zero: none
 	opened   int           // entries at the opening, or at the last Save
@@ -72,13 +74,16 @@ func (v *Collection) take(c *command.Call, it keyspace.Item) {
 	v.C, v.Key, v.Kind = c, it.Key(), it.Kind()
 	v.stored, v.Existed = it, true
 	v.expiry = it.Expiry()
-	if large := it.Large(); large != nil {
-		v.Entries = *large
-	} else {
+	switch large := it.Piece.Tree(); {
+	case large == nil:
 		v.Entries = it.Entries()
+	case it.IsSealed():
+		v.takeSealed(it)
+	default:
+		v.Entries = *large
 	}
-	v.opened = v.Len()
-	v.members = elementsOf(v.Kind, &v.Entries)
+	v.opened = v.Count()
+	v.members = v.elements()
 }
 
 // Replacement returns an empty value. Saving it replaces any value and expiry of the key.
@@ -251,7 +256,7 @@ func checkSize(c *command.Call, size int) {
 // its key.
 func (v *Collection) Save(events ...string) {
 	c, work := v.C, v.C.Prices().Again+len(v.Key)
-	if v.Entries.Small() {
+	if v.Entries.Small() && v.Blocks == nil {
 		work += v.Entries.Bytes() // to pack it
 	}
 	if !v.Changed || !c.Spend(work) {
@@ -278,6 +283,10 @@ func (v *Collection) Save(events ...string) {
 
 // store puts a draft with entries into the state.
 func (v *Collection) store() {
+	if v.Blocks != nil {
+		v.storeSealed()
+		return
+	}
 	c := v.C
 	var old command.Replaced
 	if v.replaces {
@@ -293,8 +302,8 @@ func (v *Collection) store() {
 
 // countTaken counts the entries that a possible queue has lost. The key of an emptied queue counts too. The last event tells how they have left.
 func (v *Collection) countTaken(events []string) {
-	journal, taken := &v.C.Space.Journal, v.opened-v.Len()
-	v.opened = v.Len()
+	journal, taken := &v.C.Space.Journal, v.opened-v.Count()
+	v.opened = v.Count()
 	if taken <= 0 || v.Kind == keyspace.TypeHash || v.replaces {
 		return
 	}
@@ -329,18 +338,18 @@ func (v *Collection) countTaken(events []string) {
 // countGained counts the elements by which a possible queue has grown or shrunk.
 func (v *Collection) countGained() {
 	before := v.members
-	v.members = elementsOf(v.Kind, &v.Entries)
+	v.members = v.elements()
 	if v.Kind != keyspace.TypeHash && !v.replaces {
 		v.C.Space.Journal.Gained += v.members - before
 	}
 }
 
-// elementsOf returns the number of some entries, without the index of a sorted set.
-func elementsOf(kind keyspace.Type, entries *seq.Seq) int {
-	if kind == keyspace.TypeZSet {
-		return entries.Len() - FirstRank(entries)
+// elements is [Collection.Count] without the index of a sorted set.
+func (v *Collection) elements() int {
+	if v.Kind == keyspace.TypeZSet {
+		return v.Len() - FirstRank(&v.Entries)
 	}
-	return entries.Len()
+	return v.Count()
 }
 
 func isPop(event string) bool { return strings.Contains(event, "pop") }
@@ -357,7 +366,11 @@ func (v *Collection) digestResult() {
 	if !c.Has(release.DigestOfResults) {
 		return
 	}
-	c.Space.AddEntriesEffect(&v.Entries)
+	if v.Blocks == nil {
+		c.Space.AddEntriesEffect(&v.Entries)
+	} else {
+		c.Space.AddSealedEffect(&v.Entries)
+	}
 	if c.InScript {
 		for _, arg := range c.Args[1:] {
 			c.Space.AddEffect(keyspace.Checksum(nil, arg))

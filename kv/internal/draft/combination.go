@@ -45,7 +45,7 @@ func (o *Operand) Set() *Dictionary { return &Dictionary{o.Collection} }
 func (o *Operand) SortedSet() *SortedSet { return &SortedSet{o.Collection} }
 
 // Members returns the number of members.
-func (o *Operand) Members() int { return elementsOf(o.Kind, &o.Entries) }
+func (o *Operand) Members() int { return o.elements() }
 
 // Weigh returns a score times the weight. The conversion forbids a fused addition, whose
 // result would depend on the processor.

@@ -14,8 +14,8 @@ type Prefetcher struct{ paths seq.Prefetcher }
 // Add notes a command by the item of its key and the two arguments after the key. An absent
 // argument is nil.
 func (p *Prefetcher) Add(it keyspace.Item, first, second []byte) {
-	entries := it.Large()
-	if entries == nil || Small(entries.Form) || first == nil || len(first) > seq.LeafBytes {
+	entries := it.Piece.Tree()
+	if entries == nil || it.IsSealed() || Small(entries.Form) || first == nil || len(first) > seq.LeafBytes {
 		return
 	}
 	var key [ScoreBytes]byte

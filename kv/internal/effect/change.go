@@ -35,6 +35,8 @@ func (c *Change) record() {
 	switch {
 	case absent(c.Next):
 		c.Command("DEL", c.Key)
+	case c.Next.IsSealed(): // no unit can hold such a list, so the replicas need a full copy
+		c.broken = true
 	case c.Next.Kind() == keyspace.TypeString: // SET replaces any value and expiry
 		c.of.Diff(c)
 	case c.Creates():

@@ -25,6 +25,7 @@ func (e *Executor) beginBudget() {
 		e.Pausing.Enable(b)
 	}
 	if e.request.Read.Applies {
+		c.MaySendBack = true
 		b.LimitTo(loggedReadWork)
 		b.LimitMemory(min(b.Spare(), loggedReadMemory))
 	}

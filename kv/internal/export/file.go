@@ -9,6 +9,7 @@ import (
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/rdb"
 	"diskv/internal/release"
+	"diskv/kv/internal/blocks"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/program"
@@ -110,10 +111,15 @@ func (f *File) write(w *rdb.FileWriter, going func() bool, drains bool) error {
 		w.Aux(indexdef.AuxField, string(d.Encode()))
 	}
 	offline := command.Offline(c.WallOffset, func(int) bool { return going() })
+	reader := keyspace.BlockReader{Files: c.View.Files}
 	key := func(it keyspace.Item) bool {
 		var date int64
 		if it.Expiry() != 0 {
 			date = max(command.AddSaturated(it.Expiry(), c.WallOffset), 1)
+		}
+		if it.IsSealed() {
+			w.Key(it.Key(), date, rdb.KindList, dumpSealed(it, &reader, going))
+			return reader.Err == nil
 		}
 		kind, value := types.Of(it.Kind()).Dump(offline, it, f.options.Dialect)
 		w.Key(it.Key(), date, kind, value)
@@ -131,8 +137,8 @@ func (f *File) write(w *rdb.FileWriter, going func() bool, drains bool) error {
 			if !going() {
 				return nil
 			}
-			if _, err := c.View.Files.Read(d, key); err != nil {
-				return err
+			if _, err := c.View.Files.Read(d, key); err != nil || reader.Err != nil {
+				return cmp.Or(err, reader.Err)
 			}
 			if drains {
 				db.Shards[id] = nil
@@ -140,4 +146,17 @@ func (f *File) write(w *rdb.FileWriter, going func() bool, drains bool) error {
 		}
 	}
 	return nil
+}
+
+// dumpSealed returns the function that encodes a sealed list. It reads one block at a time, until going returns false.
+func dumpSealed(it keyspace.Item, reader *keyspace.BlockReader, going func() bool) func(*rdb.Writer) {
+	list := it.Sealed()
+	reader.Key = it.Key()
+	load := func(b blocks.Block) []byte {
+		if !going() {
+			return nil
+		}
+		return reader.Load(b)
+	}
+	return func(w *rdb.Writer) { w.List(list.Len(), list.Forward(0, list.Len(), load)) }
 }

@@ -90,7 +90,7 @@ var keyCommands = command.Group("generic", []command.Entry{
 		Run: del, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key...", Tips: "request_policy:multi_shard response_policy:agg_sum",
 		Since: "4.0.0", Complexity: "O(N) where N is the number of keys that will be removed.", Summary: "Delete a key"},
-	{Name: "diskv.merge", Arity: -3, Flags: command.Write | command.Pops, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW insert, RW access delete"},
+	{Name: "diskv.merge", Arity: -3, Flags: command.Write | command.Pops | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW insert, RW access delete"},
 		Run: merge, Level: release.Merges,
 		Syntax: "@key @source [LEFT|RIGHT] [LEN:#length]",
 		Since:  "0.6.0", Complexity: "O(log(N)) for a list, and for each run of a stream's entries", Summary: "Move the elements of a list or a stream into another one"},

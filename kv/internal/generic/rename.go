@@ -84,8 +84,11 @@ func copyTo(c *command.Call, from []byte, db *keyspace.Database, to []byte, repl
 		_, taken := c.Peek(to)
 		found = !taken
 	}
-	// A shared value costs no work, but a restart gives each copy its own memory.
-	if found && it.Large() != nil && c.Spec.Flags&command.DenyOOM != 0 && c.Env.Full(-it.Size()) {
+	switch {
+	case !found || c.Spec.Flags&command.DenyOOM == 0: // MOVE keeps only one of the two
+	case it.IsSealed(): // the census of a file would count each block twice
+		c.RefuseSealed()
+	case it.IsLarge() && c.Env.Full(-it.Size()): // a shared value costs no work, but a restart gives each copy its own memory
 		c.Budget.Abandon(command.OutOfMemory)
 	}
 	if found {

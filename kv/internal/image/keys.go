@@ -55,11 +55,13 @@ func (d *Decoded) entry(in *wire.Reader, h *Header) {
 		return
 	}
 	id := shard.Of(p.Key)
-	if p.First > 0 || p.Next > 0 {
+	if p.First > 0 || p.Next > 0 || p.IsSealed() {
 		s := d.newSpan(id)
 		s.part = new(p)
 		s.changed = changed
-		s.leaves = seq.Cut(p.encoded)
+		if !p.IsSealed() {
+			s.leaves = seq.Cut(p.encoded)
+		}
 		return
 	}
 	if p.Stub != nil {
@@ -150,6 +152,9 @@ func (r *Reader) addKeys(d *Decoded, place Place) error {
 // addPart extends the unfinished item. After its last part, that item is a run of its own.
 func (r *Reader) addPart(s *span, place Place) error {
 	p, before := s.part, r.unfinished
+	if p.IsSealed() || r.sealed != nil {
+		return r.addSealedPart(s, place)
+	}
 	if p.First != r.nextEntry || p.First > 0 && !bytes.Equal(p.Key, before.Key()) {
 		return ErrOrder
 	}

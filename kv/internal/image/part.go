@@ -122,6 +122,12 @@ func (p *Part) decodeEntries() (ok bool) {
 	return ok && len(p.encoded) > 0
 }
 
+// decodedEntries returns the entries of a part whose decoder has only counted them.
+func (p *Part) decodedEntries() []seq.Entry {
+	entries, _ := seq.Decode(p.encoded, p.count)
+	return entries
+}
+
 // after returns the item with a part, given the item of its earlier parts. extend adds the entries of the part to a sequence.
 func (p *Part) after(before keyspace.Item, extend func(*seq.Seq) seq.Seq) keyspace.Item {
 	switch {

@@ -49,6 +49,7 @@ type Reader struct {
 	shard      shard.ID        // of lastItem
 	lastItem   keyspace.Item   // the last complete one
 	unfinished keyspace.Item   // the earlier parts of the next item
+	sealed     *sealedList     // takes the place of unfinished for a sealed list
 	nextEntry  int             // of unfinished; 0: there is none
 	decoded    Decoded         // memory for ReadKeys
 }

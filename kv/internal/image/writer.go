@@ -148,6 +148,10 @@ func (w *Writer) Shard(d *keyspace.ShardData) bool {
 
 // Item adds an item. It returns false after an error.
 func (w *Writer) Item(it keyspace.Item) bool {
+	if it.IsSealed() {
+		w.sealedList(it)
+		return w.err == nil
+	}
 	for next := 0; w.err == nil; {
 		w.Entry(Keys)
 		w.Buf = binary.LittleEndian.AppendUint64(w.Buf, it.Changed())

@@ -38,20 +38,40 @@ func (i *Item) ExpiryDate(wallOffset int64) int64 {
 // Collection is a whole value of any type but string, for tools. Its methods have no budget.
 type Collection struct {
 	Kind    keyspace.Type
-	Entries seq.Seq
+	Entries seq.Seq // empty for a list with a middle on disk
+
+	sealed  *sealedList // of such a list
+	failure error       // see Err
 }
 
 // Check returns the first violation of the invariants on which the commands of the type rely.
 func (v *Collection) Check() error {
+	if v.sealed != nil {
+		return v.sealed.Check()
+	}
 	return types.Of(v.Kind).Check(value.Part{Entries: &v.Entries, Last: true, Level: release.Current})
 }
 
 // Elements yields the words of each element. For a hash, list, set or sorted set they are the arguments
 // that add it: field and value, score and member, or the element alone. The collection must pass Check.
-func (v *Collection) Elements() iter.Seq[[][]byte] { return types.Of(v.Kind).Elements(&v.Entries) }
+func (v *Collection) Elements() iter.Seq[[][]byte] {
+	if v.sealed == nil {
+		return types.Of(v.Kind).Elements(&v.Entries)
+	}
+	return func(yield func([][]byte) bool) {
+		for element := range v.sealed.elements(false) {
+			if !yield([][]byte{element}) {
+				return
+			}
+		}
+	}
+}
 
 // ListElements yields the elements of a list, from one of its ends.
 func (v *Collection) ListElements(fromRight bool) iter.Seq[[]byte] {
+	if v.sealed != nil {
+		return v.sealed.elements(fromRight)
+	}
 	return func(yield func([]byte) bool) {
 		v.Entries.Walk(0, v.Entries.Len(), fromRight, func(_ int, e seq.Entry) bool { return yield(e.Key) })
 	}
@@ -75,10 +95,17 @@ func (v *Collection) ExpiryDates(wallOffset int64) iter.Seq2[[]byte, int64] {
 
 // Payload returns the reply of DUMP. wallOffset is as for [Item.ExpiryDate]. The collection must pass Check.
 func (v *Collection) Payload(wallOffset int64) (payload []byte) {
-	offline := command.Offline(wallOffset/nanosPerMilli, func(int) bool { return true })
-	kind, write := types.Of(v.Kind).Dump(offline, keyspace.NewCollection(v.Kind, nil, v.Entries, 0), rdb.AnyDialect)
+	kind, write := v.dump(wallOffset)
 	rdb.Write(kind, write, func(piece []byte) { payload = append(payload, piece...) })
 	return payload
+}
+
+func (v *Collection) dump(wallOffset int64) (rdb.Kind, func(*rdb.Writer)) {
+	if v.sealed != nil {
+		return rdb.KindList, func(w *rdb.Writer) { w.List(v.sealed.Len(), v.sealed.elements(false)) }
+	}
+	offline := command.Offline(wallOffset/nanosPerMilli, func(int) bool { return true })
+	return types.Of(v.Kind).Dump(offline, keyspace.NewCollection(v.Kind, nil, v.Entries, 0), rdb.AnyDialect)
 }
 
 // Stream returns the content of a stream that passes Check.

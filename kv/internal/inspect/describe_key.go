@@ -44,6 +44,13 @@ func describeItem(k *census.Key, it keyspace.Item) {
 		return
 	}
 	k.Counted = true
+	if it.IsSealed() {
+		k.Disk = it.Spillable().Cold
+		k.Memory -= k.Disk
+		k.Length = int64(it.Count())
+		k.Backlog = k.Length
+		return
+	}
 	entries := it.Entries()
 	switch kind {
 	case keyspace.TypeStream:

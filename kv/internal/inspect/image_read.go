@@ -37,12 +37,27 @@ type ImageRecord struct {
 	// sessions record.
 	Items    []Item
 	Sessions []ImageSession
-	// Damaged has the keys of a keys record whose values cannot be read. Items lacks them.
-	Damaged []*cold.DamageError
+	// Damaged has the keys of a keys record whose values cannot be read, and the blocks of lists. Items lacks them.
+	Damaged []Damage
 	// Programs are the sources of scripts and libraries. They alias the record.
 	Programs [][]byte
 	// Index is set for the record of a search index.
 	Index *indexdef.Definition
+}
+
+// Damage is a value that cannot be read.
+type Damage struct {
+	*cold.DamageError
+	Elements int // if it is a block in the middle of a list; otherwise 0
+}
+
+// addDamage adds the error of a read if that is one of damage, and returns whether it is.
+func (rec *ImageRecord) addDamage(err error, elements int) (damaged bool) {
+	damage, damaged := errors.AsType[*cold.DamageError](err)
+	if damaged {
+		rec.Damaged = append(rec.Damaged, Damage{damage, elements})
+	}
+	return damaged
 }
 
 // ImageSession is the remembered state of a session. The reply aliases the
@@ -75,8 +90,7 @@ func (r *ImageReader) UseDisk(disk cold.Disk) { r.disk = disk }
 // load adds the item of a part with a stub to a record.
 func (r *ImageReader) load(rec *ImageRecord, p *image.Part, changed uint64) {
 	whole, err := r.files.Whole(p.ColdItem().ChangedAt(changed))
-	if damage, ok := errors.AsType[*cold.DamageError](err); ok {
-		rec.Damaged = append(rec.Damaged, damage)
+	if damaged := rec.addDamage(err, 0); damaged {
 		return
 	}
 	it := Item{Type: p.Type, Key: p.Key, Changed: changed, Expiry: p.Expiry}
@@ -166,6 +180,9 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 			}
 			var err error
 			it.Collection, err = r.join(&e)
+			if err == nil && e.Next == 0 && e.IsSealed() {
+				err = r.joinSealed(&rec, it.Collection)
+			}
 			if err != nil {
 				in.Fail(err)
 			} else if e.Next == 0 {

@@ -89,6 +89,10 @@ func (d *Defrag) visitGroup(db *Database, end int) {
 
 // visit visits the next part of an item, and leaves entry at 0 after the last one.
 func (d *Defrag) visit(db *Database, it Item) {
+	if it.IsSealed() { // its ends change all the time, and its blocks go to the disk
+		d.entry = 0
+		return
+	}
 	if it.Cold() {
 		d.space.Values.Relocate(it, d.visitWhole)
 	}

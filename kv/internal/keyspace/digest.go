@@ -43,8 +43,9 @@ func (it Item) checksum() uint64 {
 // digestedValue returns at least the end of a string, or of the encoding of a short collection:
 // form, count, entries. It returns nothing for a long collection.
 func (it Item) digestedValue() []byte {
-	large := it.Large()
+	large := it.Piece.Tree()
 	switch {
+	case it.IsSealed():
 	case it.Kind() == TypeString && large == nil:
 		return it.Flat()
 	case it.Kind() == TypeString:
@@ -70,6 +71,15 @@ func (s *Space) AddEntriesEffect(entries *seq.Seq) {
 	selected, _ := bits.Mul64(s.Slot*golden, uint64(n))
 	s.AddEffect(Checksum(entries.PartsAt(n-1)) ^ uint64(n)<<32)
 	s.AddEffect(Checksum(entries.PartsAt(int(selected))))
+}
+
+// AddSealedEffect is [Space.AddEntriesEffect] for a sealed list. It leaves out the values of the rows, whose keys have their checksums.
+func (s *Space) AddSealedEffect(entries *seq.Seq) {
+	n := entries.Len()
+	selected, _ := bits.Mul64(s.Slot*golden, uint64(n))
+	for _, i := range []int{0, n - 1, int(selected)} {
+		s.AddEffect(Checksum(entries.At(i).Key, nil) ^ uint64(n)<<32)
+	}
 }
 
 // Checksum returns a checksum of the ends of a key and a value.

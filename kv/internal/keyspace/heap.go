@@ -53,7 +53,7 @@ func (s heapSample) extend(count, bytes int64) int64 {
 // excessOf returns the heap that a key takes beyond what it counts, and the number of entries that it has looked at.
 func excessOf(it Item) (excess, entries int64) {
 	switch {
-	case it.Cold(): // a stub does not describe its value
+	case !it.isWhole(): // neither a stub nor a row describes its value
 		return 0, 0
 	case it.Large() != nil:
 		tree := it.Large()

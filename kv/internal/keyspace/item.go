@@ -147,7 +147,16 @@ func At(key []byte) Item { return Item{piece.At(key)} }
 func (it Item) Key() []byte { return it.Piece.Key() }
 
 // Kind returns the type of the value.
-func (it Item) Kind() Type { return Type(it.Piece.Kind() &^ coldKind) }
+func (it Item) Kind() Type {
+	kind := it.Piece.Kind()
+	if kind == sealedKind {
+		return TypeList
+	}
+	return Type(kind &^ coldKind)
+}
+
+// isWhole reports whether the item is neither cold nor sealed.
+func (it Item) isWhole() bool { return it.Piece.Kind() < sealedKind }
 
 // Expiry is in ms of log time; 0 means never.
 func (it Item) Expiry() int64 { return it.Piece.Expiry() }
@@ -167,16 +176,16 @@ func (it Item) Edited() bool { return it.Piece.Edited() }
 
 // Large returns the pages of a long string or the entries of a large collection, or nil.
 func (it Item) Large() *seq.Seq {
-	if it.Cold() {
-		panic(errCold)
+	if !it.isWhole() {
+		panic(errNotWhole)
 	}
 	return it.Piece.Tree()
 }
 
 // Flat returns a short string or a packed collection. It is empty for a large value.
 func (it Item) Flat() []byte {
-	if it.Cold() {
-		panic(errCold)
+	if !it.isWhole() {
+		panic(errNotWhole)
 	}
 	return it.Piece.Value()
 }
@@ -189,10 +198,13 @@ func (it Item) Entries() seq.Seq {
 	return seq.Unpack(it.Flat())
 }
 
-// Count returns the number of entries, which is 0 for a string.
+// Count returns the number of entries, which is 0 for a string. Of a sealed list it counts the elements.
 func (it Item) Count() int {
 	if it.Kind() == TypeString {
 		return 0
+	}
+	if it.IsSealed() {
+		return new(it.Sealed()).Len()
 	}
 	entries := it.Entries()
 	return entries.Len()
@@ -205,6 +217,8 @@ func (it Item) ValueLen() int {
 		return int(binary.LittleEndian.Uint32(it.Stub()[stubLength:]))
 	case large == nil:
 		return len(it.Piece.Value())
+	case it.IsSealed():
+		return seq.PackedHead + new(it.Sealed()).Size()
 	case it.Kind() == TypeString:
 		return paged.Len(large)
 	default:

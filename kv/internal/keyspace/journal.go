@@ -226,7 +226,7 @@ func (s *Space) recordPut(db *Database, id shard.ID, it, old Item, existed bool,
 
 // mayHaveLoaded reports whether some member may have loaded the tree of a new item, so that all of it is new memory there.
 func (s *Space) mayHaveLoaded(old, it Item) bool {
-	return s.Values != nil && s.Values.Charges() && !s.keepsValue && (it.MaySpill() || old.MaySpill())
+	return s.Values != nil && s.Values.Charges() && !s.keepsValue && (it.MaySpill() || old.MaySpill() && !it.IsSealed())
 }
 
 // recordRemove records the removal of an item.

@@ -10,7 +10,7 @@ import (
 )
 
 // An item is cold if a stub has taken the place of its value (package cold). The stub has all that expiry, eviction, the
-// journal and the digest need, so they read nothing. [Item.Flat] and [Item.Large] panic on a cold item, so that
+// journal and the digest need, so they read nothing. [Item.Flat] and [Item.Large] panic on a cold or sealed item, so that
 // tests find each reader that forgets to load.
 //
 //	0   file     u32
@@ -28,7 +28,7 @@ const (
 	coldKind = datatype.Limit // a bit in the kind of the piece
 )
 
-const errCold = "kv: a cold value was not loaded"
+const errNotWhole = "kv: a cold value was not loaded, or a sealed list was taken for a plain one"
 
 // Stub is an encoded stub.
 type Stub [StubBytes]byte
@@ -59,19 +59,25 @@ func NewCold(kind Type, key []byte, s *Stub, expiry int64) Item {
 }
 
 // Cold reports whether the item has a stub in place of its value.
-func (it Item) Cold() bool { return it.Piece.Kind() >= coldKind }
+func (it Item) Cold() bool { return it.Piece.Kind() > coldKind }
 
 // Stub returns the stub of a cold item, which the caller must not change.
 func (it Item) Stub() *Stub { return (*Stub)(it.Piece.Value()) }
 
-// StubAt returns the stub for the item's value at a place. The item may be cold.
-func (it Item) StubAt(ref cold.Ref) (s Stub) {
+// stubOf returns a stub that has only a place.
+func stubOf(ref cold.Ref) (s Stub) {
 	le := binary.LittleEndian
 	le.PutUint32(s[:], ref.File)
 	le.PutUint32(s[stubOffset:], ref.Offset)
 	le.PutUint32(s[stubLength:], ref.Length)
 	le.PutUint32(s[stubSum:], ref.Sum)
-	le.PutUint32(s[stubDigest:], uint32(it.checksum()))
+	return s
+}
+
+// StubAt returns the stub for the item's value at a place. The item may be cold.
+func (it Item) StubAt(ref cold.Ref) Stub {
+	s := stubOf(ref)
+	binary.LittleEndian.PutUint32(s[stubDigest:], uint32(it.checksum()))
 	if it.IsLarge() {
 		s[stubLarge] = 1
 	}
@@ -100,10 +106,11 @@ func (it Item) FlatLen() int {
 }
 
 // MaySpill reports whether the item may be cold at some member. Hashes with dates may not, because expiry reads them.
+// Of a sealed list only the blocks may spill.
 func (it Item) MaySpill() bool { return it.maySpillAt(it.ValueLen()) }
 
 func (it Item) maySpillAt(length int) bool {
-	return cold.MinValue <= length && length <= cold.MaxValue && !it.HasDates()
+	return cold.MinValue <= length && length <= cold.MaxValue && !it.HasDates() && !it.IsSealed()
 }
 
 // AppendValue appends the value as a value file has it, in [Item.ValueLen] bytes that are equal on all members. A string has
@@ -129,7 +136,12 @@ func (it Item) AppendValue(dst []byte) []byte {
 // WithValue returns a cold item as a restore would give it, without its access bytes. It copies the result of
 // [Item.AppendValue], and trusts it.
 func (it Item) WithValue(value []byte) Item {
-	if it.Kind() == TypeString || !it.IsLarge() {
+	if !it.IsLarge() {
+		flat := piece.New(uint8(it.Kind()), it.Key(), len(value), it.Expiry())
+		copy(flat.Value(), value)
+		return Item{flat}.ChangedAt(it.Changed())
+	}
+	if it.Kind() == TypeString {
 		return NewItem(it.Kind(), it.Key(), value, it.Expiry()).ChangedAt(it.Changed())
 	}
 	entries := seq.FromEncoded(value[0], value[seq.PackedHead:])
@@ -140,6 +152,8 @@ func (it Item) WithValue(value []byte) Item {
 type Spillable struct {
 	Values, Bytes int64 // the same on all members
 	Cold          int64 // the bytes of those that have stubs here
+
+	Blocks, BlockBytes int64 // the part of Values and Bytes that is in sealed lists
 }
 
 // A value that may spill counts a stub and this share of its length toward the data limit, wherever it is. So the account follows
@@ -147,10 +161,20 @@ type Spillable struct {
 const (
 	StubMemory    = 24
 	residentShare = 64
+	// A block counts less, because only its list's pops read it, and only once.
+	residentShareOfBlocks = 256
 )
 
 // Spared returns the bytes that do not count toward the data limit while values may spill.
-func (s Spillable) Spared() int64 { return s.Bytes - s.Bytes/residentShare - StubMemory*s.Values }
+func (s Spillable) Spared() int64 {
+	return s.SparedByKeys() + s.BlockBytes - s.BlockBytes/residentShareOfBlocks - StubMemory*s.Blocks
+}
+
+// SparedByKeys is Spared without the blocks.
+func (s Spillable) SparedByKeys() int64 {
+	bytes := s.Bytes - s.BlockBytes
+	return bytes - bytes/residentShare - StubMemory*(s.Values-s.Blocks)
+}
 
 // InFiles estimates the bytes that the present stubs save, if each has some size.
 func (s Spillable) InFiles(stub int64) int64 {
@@ -165,13 +189,23 @@ func (s *Spillable) Add(more Spillable) {
 	s.Values += more.Values
 	s.Bytes += more.Bytes
 	s.Cold += more.Cold
+	s.Blocks += more.Blocks
+	s.BlockBytes += more.BlockBytes
 }
 
 // Subtract is the inverse of Add.
-func (s *Spillable) Subtract(less Spillable) { s.Add(Spillable{-less.Values, -less.Bytes, -less.Cold}) }
+func (s *Spillable) Subtract(less Spillable) { s.Add(less.times(-1)) }
+
+func (s Spillable) times(n int64) Spillable {
+	return Spillable{n * s.Values, n * s.Bytes, n * s.Cold, n * s.Blocks, n * s.BlockBytes}
+}
 
 // Spillable returns the share of an item in the sums.
 func (it Item) Spillable() (s Spillable) {
+	if it.IsSealed() {
+		l := it.Sealed()
+		return Spillable{Values: int64(l.Blocks), Bytes: int64(l.Bytes), Cold: int64(l.Cold), Blocks: int64(l.Blocks), BlockBytes: int64(l.Bytes)}
+	}
 	n := it.ValueLen()
 	if it.maySpillAt(n) {
 		s = Spillable{Values: 1, Bytes: int64(n)}
@@ -198,11 +232,10 @@ func (s *Space) weigh(d *ShardData, it Item, sign int64) {
 	size := sign * int64(len(it.Key())+n+EntryOverhead)
 	d.Bytes += size
 	s.Bytes += size
-	if !it.Cold() && !it.maySpillAt(n) {
+	if it.isWhole() && !it.maySpillAt(n) {
 		return
 	}
-	share := it.Spillable()
-	share = Spillable{sign * share.Values, sign * share.Bytes, sign * share.Cold}
+	share := it.Spillable().times(sign)
 	d.Spillable.Add(share)
 	s.Spillable.Add(share)
 }

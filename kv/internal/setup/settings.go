@@ -84,6 +84,7 @@ var GroupSettings = []*GroupSetting{
 	groupSetting("lfu-decay-time", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuDecayMinutes }, release.First),
 	groupSetting("lfu-log-factor", IntegerSyntax(0, math.MaxInt32), func(g *command.Settings) *int64 { return &g.LfuLogFactor }, release.First),
 	groupSetting("list-max-listpack-size", IntegerSyntax(math.MinInt32, math.MaxInt32), func(g *command.Settings) *int64 { return &g.ListSize }, release.Second),
+	groupSetting("list-spill-bytes", anySize, func(g *command.Settings) *int64 { return &g.ListSpillBytes }, release.SealedLists),
 	groupSetting("local-reads", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LocalReads }, release.LocalReads),
 	groupSetting("log-clients", ChoiceSyntax("no", "yes"), func(g *command.Settings) *int64 { return &g.LogClients }, release.LoggedClients),
 	groupSetting("max-list-bytes", anySize, func(g *command.Settings) *int64 { return &g.MaxListBytes }, release.ListLimits),

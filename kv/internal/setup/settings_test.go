@@ -28,5 +28,5 @@ func TestTheTableOfSettingsKeepsTheLogFormat(t *testing.T) {
 			unshared = append(unshared, g.Name)
 		}
 	}
-	require.Equal(t, []string{"max-list-bytes", "maxmemory", "standalone-replies", "values-on-disk"}, unshared)
+	require.Equal(t, []string{"list-spill-bytes", "max-list-bytes", "maxmemory", "standalone-replies", "values-on-disk"}, unshared)
 }

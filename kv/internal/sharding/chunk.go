@@ -292,6 +292,7 @@ func (Format) RedateChunk(chunk []byte, logTime int64) {
 // chunkWriter collects entries, up to a limit.
 type chunkWriter struct {
 	err     error // of a value that cannot be read
+	files   keyspace.Files
 	limit   int
 	at      position // after the last entry
 	entries []byte
@@ -332,7 +333,15 @@ func (w *chunkWriter) item(id shard.ID, it *keyspace.Item) bool {
 	for !w.boundsElements || w.elements < chunkElements {
 		first := w.at.sent
 		next := position{kind: behindItem, shard: id, key: it.Key()}
-		w.part, next.sent = image.AppendPart(append(w.part[:0], entryItem), it, first, min(w.limit/2, image.PartBytes), w.splitsStrings)
+		part, limit := append(w.part[:0], entryItem), min(w.limit/2, image.PartBytes)
+		if it.IsSealed() {
+			w.part, next.sent, w.err = image.AppendElements(part, *it, first, limit, w.files)
+		} else {
+			w.part, next.sent = image.AppendPart(part, it, first, limit, w.splitsStrings)
+		}
+		if w.err != nil {
+			return false
+		}
 		if !w.admit(len(w.part), next) {
 			return false
 		}

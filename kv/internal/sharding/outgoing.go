@@ -169,7 +169,7 @@ func (o *Outgoing) ChunkAt(level release.Level, cursor []byte, limit int) ([]byt
 	if err != nil {
 		return nil, fmt.Errorf("batch %d of config %d to group %d: %w", o.batch, o.config, o.to.ID, err)
 	}
-	w := chunkWriter{limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
+	w := chunkWriter{files: o.files, limit: min(limit, MaxChunk) - chunkFixed - len(cursor), at: at, splitsStrings: level >= release.StringParts}
 	w.boundsElements = level >= release.BoundedChunks
 	w.entries = make([]byte, 0, max(min(int64(w.limit), o.bytes), 0))
 	complete := o.write(&w)
@@ -281,7 +281,7 @@ func (o *Outgoing) writeShard(w *chunkWriter, l *leavingShard) bool {
 			return more
 		})
 		more = items.Flush()
-		w.err = items.Err
+		w.err = cmp.Or(w.err, items.Err)
 	}
 	if !more {
 		return false

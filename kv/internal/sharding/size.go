@@ -40,7 +40,7 @@ func sizeOf(d *keyspace.ShardData) Size {
 // sizeWith returns the size of a shard with a number of deadlines.
 func sizeWith(d *keyspace.ShardData, deadlines int64) Size {
 	whole := d.Bytes + (keyspace.ItemMemory-keyspace.EntryOverhead)*int64(d.Items.Len()) + keyspace.DeadlineMemory*deadlines
-	return Size{Whole: whole, Resident: whole - d.Spillable.Spared()}
+	return Size{Whole: whole, Resident: whole - d.Spillable.SparedByKeys()} // blocks arrive as plain elements
 }
 
 // Sizes yields the served shards that have keys.

@@ -71,7 +71,7 @@ func (v *Values) Committed(space *keyspace.Space) {
 
 // shelve copies the value of an item to the shelf, and returns the item with a stub. It returns false if the value must stay.
 func (v *Values) shelve(it keyspace.Item) (_ keyspace.Item, ok bool) {
-	if !v.wantsShelf() || it.Cold() || it.HasDates() || it.ValueLen() == 0 || it.ValueLen() > cold.MaxValue {
+	if !v.wantsShelf() || it.Cold() || it.IsSealed() || it.HasDates() || it.ValueLen() == 0 || it.ValueLen() > cold.MaxValue {
 		return it, false
 	}
 	if it.Edited() && it.ValueLen() < cold.MinValue { // OBJECT ENCODING shows that mark, which no stub has
@@ -96,22 +96,14 @@ func (v *Values) clearShelf() {
 	if !HasShelf(v.files.table) {
 		return
 	}
-	var moves []move
-	for present := range v.host.Shards() {
-		present.Data.Read(func(it keyspace.Item) bool {
-			if it.Cold() && it.Stub().Ref().File == shelfNumber {
-				moves = append(moves, move{it, &present})
-			}
-			return true
-		})
-	}
-	for _, m := range moves {
+	for _, m := range movesOutOf(v.host.Shards(), map[uint32]bool{shelfNumber: true}) {
 		whole, err := v.files.table.Whole(m.item)
 		if err != nil {
 			panic(err)
 		}
 		space, d := m.shard.Home.Mutable(m.shard.Index)
-		space.Exchange(d, whole)
+		owner, _ := d.Lookup(m.item.Key())
+		space.Exchange(d, m.replacedIn(owner, whole))
 		v.cache.forget(m.ref())
 	}
 	v.files.release([]uint32{shelfNumber})

@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"bytes"
 	"iter"
 
 	"diskv/internal/state/cold"
@@ -225,30 +226,36 @@ func (j *job) adopt(m *moved) {
 	if d == nil {
 		return
 	}
-	present, _ := d.Lookup(m.item.Key())
-	if !sameValue(present, m.item) {
+	owner, _ := d.Lookup(m.item.Key())
+	present := m.valueIn(owner)
+	if !m.isStill(present) {
 		return
 	}
 	if m.value != nil {
-		space.Exchange(d, present.WithValue(m.value))
+		space.Exchange(d, m.replacedIn(owner, present.WithValue(m.value)))
 		v.cache.forget(m.ref())
 		return
 	}
-	space.Exchange(d, present.WithStub(&m.stub))
+	space.Exchange(d, m.replacedIn(owner, present.WithStub(&m.stub)))
 	ref := m.stub.Ref()
 	if present.Cold() {
 		v.cache.move(m.ref(), ref)
 		v.totals.Cleaned += int64(ref.Length)
-	} else {
-		v.cache.keep(ref, present)
-		v.totals.Spilled += int64(ref.Length)
+		return
 	}
+	if !m.isBlock { // nobody reads the middle of a queue soon
+		v.cache.keep(ref, present)
+	}
+	v.totals.Spilled += int64(ref.Length)
 }
 
-// sameValue reports whether a key surely has the value that it had in a view.
-func sameValue(present, viewed keyspace.Item) bool {
-	if present.Cold() && viewed.Cold() {
-		return *present.Stub() == *viewed.Stub()
+// isStill reports whether an item surely has the value that the move has seen in its view.
+func (m *move) isStill(present keyspace.Item) bool {
+	switch {
+	case present.Cold() && m.item.Cold():
+		return *present.Stub() == *m.item.Stub()
+	case m.isBlock && !present.Cold() && !m.item.Cold(): // each look at a list makes new items for its blocks
+		return bytes.Equal(present.Flat(), m.item.Flat())
 	}
-	return present == viewed
+	return present == m.item
 }

@@ -120,7 +120,7 @@ const aheadBytes = 2 << 20
 // withDeclared returns a fetch together with those for the following keys of the running command, and whether that names its key.
 func (v *Values) withDeclared(f *cold.Fetch) (all []*cold.Fetch, declared bool) {
 	following := func(yield func(keyspace.Item) bool) {
-		for it := range v.host.Declared(nil) {
+		for it := range v.needed(v.host.Declared(nil)) {
 			if it.Cold() && it.Stub().Ref() == f.Ref {
 				declared = true
 			} else if declared && !yield(it) {

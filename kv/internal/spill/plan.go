@@ -20,6 +20,25 @@ type goal struct {
 type move struct {
 	item  keyspace.Item
 	shard *keyspace.Handle // without its data
+
+	isBlock  bool // the item is a block of the list at its key
+	position int  // in that list
+}
+
+// valueIn returns the item that has the place of the moved one in the present item of its key, or the zero item.
+func (m *move) valueIn(present keyspace.Item) keyspace.Item {
+	if m.isBlock {
+		return present.BlockAt(m.position)
+	}
+	return present
+}
+
+// replacedIn returns the present item of the key, with another item in the place of the moved one.
+func (m *move) replacedIn(present, value keyspace.Item) keyspace.Item {
+	if m.isBlock {
+		return present.WithBlock(m.position, value)
+	}
+	return value
 }
 
 // census is the result of a walk over all keys.
@@ -46,15 +65,23 @@ func takeCensus(shards iter.Seq[keyspace.Handle], spills bool) (c census, moves 
 	return c, moves
 }
 
-// collect returns the moves of some items. It passes shards without values that may spill.
+// collect returns the moves of some items and blocks. It passes shards without values that may spill.
 func collect(shards iter.Seq[keyspace.Handle], wanted func(keyspace.Item, *keyspace.Handle) bool) (moves []move) {
 	for present := range shards {
 		if present.Data.Spillable == (keyspace.Spillable{}) {
 			continue
 		}
 		present.Data.Read(func(it keyspace.Item) bool {
-			if wanted(it, &present) {
-				moves = append(moves, move{it, &present})
+			if !it.IsSealed() {
+				if wanted(it, &present) {
+					moves = append(moves, move{item: it, shard: &present})
+				}
+				return true
+			}
+			for position, block := range it.Blocks() {
+				if wanted(block, &present) {
+					moves = append(moves, move{item: block, shard: &present, isBlock: true, position: position})
+				}
 			}
 			return true
 		})

@@ -181,7 +181,9 @@ func (v *Values) Rewrites(command []byte) (bytes int64) {
 		return 0
 	}
 	for it := range v.host.Declared(command) {
-		bytes += it.Spillable().Cold
+		if it.Cold() { // no write stores the blocks of a list again
+			bytes += int64(it.ValueLen())
+		}
 	}
 	return bytes
 }

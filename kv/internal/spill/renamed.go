@@ -25,14 +25,23 @@ func (v *Values) Renamed() cold.Search {
 		lengths := map[int]*sameLength{}
 		for _, n := range names {
 			if lengths[int(n.Length)] == nil {
-				lengths[int(n.Length)] = &sameLength{bySum: map[uint32][]keyspace.Item{}}
+				lengths[int(n.Length)] = &sameLength{bySum: map[uint32][]candidate{}}
 			}
 			lengths[int(n.Length)].bySum[n.Sum] = nil
 		}
+		add := func(c candidate) {
+			if same := lengths[c.ValueLen()]; same != nil {
+				same.add(c)
+			}
+		}
 		for h := range shards {
 			h.Data.Read(func(it keyspace.Item) bool {
-				if same := lengths[it.ValueLen()]; same != nil {
-					same.add(it)
+				if !it.IsSealed() {
+					add(candidate{Item: it})
+					return true
+				}
+				for _, block := range it.Blocks() {
+					add(candidate{Item: block, isBlock: true})
 				}
 				return true
 			})
@@ -48,28 +57,34 @@ func (v *Values) Renamed() cold.Search {
 // sameLength describes the values of one length.
 type sameLength struct {
 	count int
-	bySum map[uint32][]keyspace.Item // has only the wanted checksums
+	bySum map[uint32][]candidate // has only the wanted checksums
 }
 
-func (s *sameLength) add(it keyspace.Item) {
+// candidate is a value that may be a wanted one. The key of a block proves nothing, because its rivals have it too.
+type candidate struct {
+	keyspace.Item
+	isBlock bool
+}
+
+func (s *sameLength) add(c candidate) {
 	s.count++
-	sum := sumOf(it)
+	sum := sumOf(c.Item)
 	if items, wanted := s.bySum[sum]; wanted {
-		s.bySum[sum] = append(items, it)
+		s.bySum[sum] = append(items, c)
 	}
 }
 
 // valueFor returns the value that surely belongs to a name, or nil.
 func (s *sameLength) valueFor(n cold.Name, files keyspace.Files) []byte {
 	items := s.bySum[n.Sum]
-	if i := slices.IndexFunc(items, func(it keyspace.Item) bool { return bytes.Equal(it.Key(), n.Key) }); i >= 0 {
-		return intactValue(items[i], files)
+	if i := slices.IndexFunc(items, func(c candidate) bool { return !c.isBlock && bytes.Equal(c.Key(), n.Key) }); i >= 0 {
+		return intactValue(items[i].Item, files)
 	}
 	if len(items) == 0 || s.count > maxRivals {
 		return nil
 	}
-	value := intactValue(items[0], files)
-	if slices.ContainsFunc(items[1:], func(it keyspace.Item) bool { return !bytes.Equal(intactValue(it, files), value) }) {
+	value := intactValue(items[0].Item, files)
+	if slices.ContainsFunc(items[1:], func(c candidate) bool { return !bytes.Equal(intactValue(c.Item, files), value) }) {
 		return nil
 	}
 	return value

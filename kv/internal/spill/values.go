@@ -39,6 +39,7 @@ type Host interface {
 	// ByDatabase yields the items with a key that clients see, each with the number of its database.
 	ByDatabase(key []byte) iter.Seq2[int, keyspace.Item]
 	// Declared yields the items that an encoded command names and is likely to load. nil stands for the running command.
+	// It yields a sealed list only if the command is likely to open its blocks.
 	Declared(command []byte) iter.Seq[keyspace.Item]
 	// HoldBack is [cold.Machine.HoldBack].
 	HoldBack(command []byte) (reply []byte)
@@ -58,16 +59,17 @@ type Host interface {
 
 // Values holds the files and the cache of a store. It implements [cold.Machine] and [keyspace.Values].
 type Values struct {
-	host     Host
-	config   cold.Config
-	files    files
-	cache    cache
-	await    cold.Await // nil: the owner reads
-	job      *job       // nil: none is under way
-	reader   reader
-	cleaning cleaning
-	totals   cold.Stats
-	late     func() // the rest of the restore; see [Restore.LoadIndexes]
+	host      Host
+	config    cold.Config
+	files     files
+	cache     cache
+	await     cold.Await // nil: the owner reads
+	job       *job       // nil: none is under way
+	reader    reader
+	cleaning  cleaning
+	totals    cold.Stats
+	positions positions
+	late      func() // the rest of the restore; see [Restore.LoadIndexes]
 
 	unspillable int64 // see census
 	fetched     int64 // bytes since the last spill began
@@ -141,7 +143,7 @@ func (v *Values) Needs(dst []*cold.Fetch, command []byte, limit int) []*cold.Fet
 	if len(v.files.numbers) == 0 || len(command) == 0 {
 		return dst
 	}
-	return v.appendMissing(dst, v.host.Declared(command), limit)
+	return v.appendMissing(dst, v.needed(v.host.Declared(command)), limit)
 }
 
 // HoldBack implements [cold.Machine].
@@ -199,6 +201,9 @@ func (v *Values) Release(f *cold.Fetch) { v.cache.unpin(f) }
 // Find implements [cold.Machine].
 func (v *Values) Find(name cold.Name) *cold.Fetch {
 	for it := range v.host.Items(name.Key) {
+		if it.IsSealed() {
+			it = v.positions.find(it, name)
+		}
 		if it.Changed() != name.Slot || it.ValueLen() != int(name.Length) || name.Length > cold.MaxValue {
 			continue
 		}
@@ -223,6 +228,9 @@ func (v *Values) Find(name cold.Name) *cold.Fetch {
 // Database implements [cold.Machine].
 func (v *Values) Database(name cold.Name) int {
 	for db, it := range v.host.ByDatabase(name.Key) {
+		if it.IsSealed() {
+			it = v.positions.find(it, name)
+		}
 		if it.Cold() && it.Changed() == name.Slot && v.files.table.Fetch(it).Sum == name.Sum {
 			return db
 		}

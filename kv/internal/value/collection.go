@@ -13,7 +13,7 @@ func LengthOf(kind keyspace.Type) func(*command.Call) {
 	return func(c *command.Call) {
 		if !c.Checking() {
 			v := draft.Open(c, c.Args[1], kind)
-			c.Number(v.Len())
+			c.Number(v.Count())
 		}
 	}
 }

@@ -17,72 +17,73 @@ import (
 )
 
 var listCommands = command.Group("list", []command.Entry{
-	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: lmove, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("LMOVE"), Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) %timeout",
 		Since:  "6.2.0", Complexity: "O(log(N))", Summary: "Wait for an element, and move it between lists"},
-	{Name: "blmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
+	{Name: "blmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops | command.TakesSealed, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
 		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asLMPop, Idle: command.InAnyForm,
 		Syntax: "%timeout #numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "That of LMPOP.", Summary: "Wait for elements in any of the lists, and take them"},
-	{Name: "blpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
+	{Name: "blpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops | command.TakesSealed, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
 		Run: popAnyList(atHead), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("LPOP"), Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its first element"},
-	{Name: "brpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
+	{Name: "brpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops | command.TakesSealed, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
 		Run: popAnyList(atTail), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("RPOP"), Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its last element"},
-	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"), Idle: command.InAnyForm,
 		Syntax: "@source @destination %timeout",
 		Since:  "2.2.0", Complexity: "O(log(N))", Summary: "Wait for a list, and move its last element to the head of another"},
-	{Name: "lindex", Arity: 3, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: lindex, Reply: command.OneValue,
+	{Name: "lindex", Arity: 3, Flags: command.ReadOnly | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RO access"), Run: lindex, Reply: command.OneValue,
 		Syntax: "@key #index", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Return the element at an index"},
 	{Name: "linsert", Arity: 5, Flags: command.Write | command.DenyOOM, Keys: command.OneKey("RW insert"), Run: linsert, Echo: command.AsGiven,
 		Syntax: "@key (BEFORE|AFTER) pivot element", Since: "2.2.0", Complexity: "O(M) for M visited elements.", Summary: "Add an element next to another one"},
-	{Name: "llen", Arity: 2, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeList),
+	{Name: "llen", Arity: 2, Flags: command.ReadOnly | command.Fast | command.TakesSealed, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeList),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the elements"},
-	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: lmove, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT)", Since: "6.2.0", Complexity: "O(log(N))", Summary: "Move an element between lists"},
-	{Name: "lmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
+	{Name: "lmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops | command.TakesSealed, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
 		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Echo: asLMPop, Idle: command.InAnyForm, Refund: refundLMPop,
 		Syntax: "#numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
 		Since:  "7.0.0", Complexity: "O(K+log(N)+M) for K keys and M returned elements.", Summary: "Take elements from the first existing list"},
-	{Name: "lpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
+	{Name: "lpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops | command.TakesSealed, Keys: command.OneKey("RW access delete"),
 		Run: popList(atHead), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven, Idle: command.InAnyForm, Refund: refundList(atHead),
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "O(log(N)+M) for M returned elements.", Summary: "Take elements from the head"},
 	{Name: "lpos", Arity: -3, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lpos, Reply: command.ManyValues,
 		Syntax: "@key element [RANK:#rank] [COUNT:#num-matches] [MAXLEN:#len]",
 		Since:  "6.0.6", Complexity: "O(M) for M visited elements.", Summary: "Find the indexes of an element"},
-	{Name: "lpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly, Keys: command.OneKey("RW insert"),
+	{Name: "lpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RW insert"),
 		Run: pushList(atHead, true), Elements: keyspace.TypeList, Echo: command.AsGiven, Keeps: command.InAnyForm,
 		Syntax: "@key element...", Since: "1.0.0", Complexity: "O(log(N)+M) for M new elements.", Summary: "Add elements at the head"},
-	{Name: "lpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"),
+	{Name: "lpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RW insert"),
 		Run: pushList(atHead, false), Echo: command.AsGiven, Keeps: command.InAnyForm,
 		Syntax: "@key element...", Since: "2.2.0", Complexity: "That of LPUSH.", Summary: "Add elements at the head of an existing list"},
-	{Name: "lrange", Arity: 4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: lrange, Reply: command.ManyValues,
+	{Name: "lrange", Arity: 4, Flags: command.ReadOnly | command.TakesSealed, Keys: command.OneKey("RO access"), Run: lrange, Reply: command.ManyValues,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N)+M) for M returned elements.", Summary: "Return the elements between two indexes"},
 	{Name: "lrem", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: lrem, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #count element", Since: "1.0.0", Complexity: "O(M) for M visited elements.", Summary: "Remove occurrences of an element"},
 	{Name: "lset", Arity: 4, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.OneKey("RW update"), Run: lset, Echo: command.AsGiven,
 		Syntax: "@key #index element", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Replace the element at an index"},
-	{Name: "ltrim", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: ltrim, Echo: command.AsGiven, Idle: command.InAnyForm,
+	{Name: "ltrim", Arity: 4, Flags: command.Write | command.TakesSealed, Keys: command.OneKey("RW delete"), Run: ltrim, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@key #start #stop", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Keep only the elements between two indexes"},
-	{Name: "rpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
+	{Name: "rpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops | command.TakesSealed, Keys: command.OneKey("RW access delete"),
 		Run: popList(atTail), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven, Idle: command.InAnyForm, Refund: refundList(atTail),
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "That of LPOP.", Summary: "Take elements from the tail"},
-	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
 		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Move the last element of a list to the head of another"},
-	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly, Keys: command.OneKey("RW insert"),
+	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RW insert"),
 		Run: pushList(atTail, true), Elements: keyspace.TypeList, Echo: command.AsGiven, Keeps: command.InAnyForm,
 		Syntax: "@key element...", Since: "1.0.0", Complexity: "That of LPUSH.", Summary: "Add elements at the tail"},
-	{Name: "rpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly, Keys: command.OneKey("RW insert"),
+	{Name: "rpushx", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RW insert"),
 		Run: pushList(atTail, false), Echo: command.AsGiven, Keeps: command.InAnyForm,
 		Syntax: "@key element...", Since: "2.2.0", Complexity: "That of LPUSH.", Summary: "Add elements at the tail of an existing list"},
 })
 
-// list has its elements as the keys of its entries, from head to tail. The values are empty.
+// list has its elements as the keys of its entries, from head to tail. The values are empty. A sealed list also has rows, so Count
+// is its length, and Len the number of its entries.
 type list struct{ draft.Collection }
 
 // The ends of a list.
@@ -107,19 +108,21 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 		}
 		return elements[len(elements)-1-i]
 	}
+	count, size := l.Len(), l.Entries.Bytes()
 	if len(elements) >= manyElements && draft.MayBatch(l.C) {
 		out := l.Insert(at)
 		for i := 0; i < len(elements) && l.C.Going(); i++ {
 			out.Add(element(i), nil)
 		}
 		out.Finish()
-		return event
+	} else {
+		entries := slices.Grow(make([]seq.Entry, 0, 1), len(elements))[:len(elements)] // one element needs no allocation
+		for i := range entries {
+			entries[i].Key = element(i)
+		}
+		l.Splice(at, at, entries...)
 	}
-	entries := slices.Grow(make([]seq.Entry, 0, 1), len(elements))[:len(elements)] // one element needs no allocation
-	for i := range entries {
-		entries[i].Key = element(i)
-	}
-	l.Splice(at, at, entries...)
+	l.resized(tail, count, size)
 	return event
 }
 
@@ -130,7 +133,7 @@ func pushAt(tail bool) keyspace.Act {
 	return keyspace.PushedLeft
 }
 
-// end returns the range of n elements at an end.
+// end returns the range of n plain elements at an end.
 func (l *list) end(tail bool, n int) (from, to int) {
 	if tail {
 		return l.Len() - n, l.Len()
@@ -138,14 +141,26 @@ func (l *list) end(tail bool, n int) (from, to int) {
 	return 0, n
 }
 
+// cut removes n plain elements at an end.
+func (l *list) cut(tail bool, n int) {
+	count, size := l.Len(), l.Entries.Bytes()
+	l.Splice(l.end(tail, n))
+	l.resized(tail, count, size)
+}
+
 // pop moves n elements from an end to the reply, and returns the last of them.
 func (l *list) pop(tail bool, n int) (element []byte, event string) {
+	for l.plainAt(tail) < n {
+		if going := l.openBlock(tail); !going {
+			return nil, ""
+		}
+	}
 	from, to := l.end(tail, n)
 	for _, e := range l.Walk(from, to, tail) {
 		element = e.Key
 		l.C.Bytes(element)
 	}
-	l.Splice(from, to)
+	l.cut(tail, n)
 	if tail {
 		return element, "rpop"
 	}
@@ -154,7 +169,7 @@ func (l *list) pop(tail bool, n int) (element []byte, event string) {
 
 // take pops up to count elements, and saves the list.
 func (l *list) take(tail bool, count int64, asArray bool) {
-	n := int(min(count, int64(l.Len())))
+	n := int(min(count, int64(l.Count())))
 	if asArray {
 		l.C.Array(n)
 	}
@@ -171,9 +186,9 @@ func (l *list) matches(e seq.Entry, element []byte) bool {
 // index converts an index that may count from the tail.
 func (l *list) index(i int64) (index int, exists bool) {
 	if i < 0 {
-		i += int64(l.Len())
+		i += int64(l.Count())
 	}
-	return int(i), i >= 0 && i < int64(l.Len())
+	return int(i), i >= 0 && i < int64(l.Count())
 }
 
 // pushList returns a command such as LPUSH key element ...
@@ -184,9 +199,9 @@ func pushList(tail, create bool) func(*command.Call) {
 		if create || l.Existed {
 			l.InPlace()
 			c.Note(l.Key, pushAt(tail))
-			l.Save(l.push(tail, c.Args[2:]...))
+			l.saveGrown(l.push(tail, c.Args[2:]...))
 		}
-		c.Number(l.Len())
+		c.Number(l.Count())
 	}
 }
 
@@ -279,13 +294,13 @@ func moveElement(c *command.Call, fromTail, toTail bool) {
 	switch {
 	case !c.Going():
 	case bytes.Equal(c.Args[1], c.Args[2]):
-		from.Save(from.push(toTail, element), popped)
+		from.saveGrown(from.push(toTail, element), popped)
 	default:
 		var to list
 		to.open(c, c.Args[2])
 		to.InPlace()
 		c.Note(to.Key, pushAt(toTail))
-		to.Save(to.push(toTail, element))
+		to.saveGrown(to.push(toTail, element))
 		from.Save(popped)
 	}
 }
@@ -297,10 +312,13 @@ func lindex(c *command.Call) {
 	if !l.Existed {
 		c.Null()
 	} else if n, ok := c.Integer(2); ok {
-		if i, exists := l.index(n); exists {
-			c.Bytes(l.At(i).Key)
-		} else {
+		switch i, exists := l.index(n); {
+		case !exists:
 			c.Null()
+		case l.Blocks != nil:
+			l.replySealed(i, i+1)
+		default:
+			c.Bytes(l.At(i).Key)
 		}
 	}
 }
@@ -334,17 +352,23 @@ func listRange(c *command.Call) (l list, from, to int, ok bool) {
 		return list{}, 0, 0, false
 	}
 	l.open(c, c.Args[1])
-	from, to = value.IndexRange(start, stop, l.Len())
+	from, to = value.IndexRange(start, stop, l.Count())
 	return l, from, to, true
 }
 
 // lrange implements LRANGE key start stop.
 func lrange(c *command.Call) {
-	if l, from, to, ok := listRange(c); ok {
-		c.Array(to - from)
-		for _, e := range l.Forward(from, to) {
-			c.Bytes(e.Key)
-		}
+	l, from, to, ok := listRange(c)
+	if !ok {
+		return
+	}
+	c.Array(to - from)
+	if l.Blocks != nil {
+		l.replySealed(from, to)
+		return
+	}
+	for _, e := range l.Forward(from, to) {
+		c.Bytes(e.Key)
 	}
 }
 
@@ -354,15 +378,20 @@ func ltrim(c *command.Call) {
 	if !ok {
 		return
 	}
-	if c.TriesOnLowDisk() && from == 0 && to == l.Len() { // a low disk has no space for an event and a touched WATCH alone
+	if c.TriesOnLowDisk() && from == 0 && to == l.Count() { // a low disk has no space for an event and a touched WATCH alone
 		c.OK()
 		return
 	}
 	l.InPlace()
-	l.Splice(to, l.Len())
-	l.Splice(0, from)
+	if l.Blocks == nil {
+		l.Splice(to, l.Len())
+		l.Splice(0, from)
+	} else {
+		l.drop(atTail, l.Count()-to)
+		l.drop(atHead, from)
+	}
 	l.Changed = l.Existed // as in Redis, even if all elements stay
-	l.Save("ltrim")
+	l.saveGrown("ltrim")
 	c.OK()
 }
 

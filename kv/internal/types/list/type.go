@@ -1,5 +1,5 @@
 // Package list is the type list. Its elements are the keys of its entries, from head to tail, so an index
-// is a rank in the tree, and an edit anywhere costs as much as one at an end.
+// is a rank in the tree, and an edit anywhere costs as much as one at an end. The exception is a sealed list: see sealed.go.
 package list
 
 import (
@@ -10,6 +10,7 @@ import (
 	"diskv/internal/redis/rdb"
 	"diskv/internal/redis/resp"
 	"diskv/internal/release"
+	"diskv/kv/internal/blocks"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/effect"
@@ -135,7 +136,7 @@ func (Type) Elements(entries *seq.Seq) iter.Seq[[][]byte] {
 
 // Encoding implements [value.Type].
 func (Type) Encoding(it keyspace.Item, by value.EncodingRules) string {
-	if by.Level >= release.ValkeyEncodings && fitsOneNode(by.ListSize, it.Entries()) {
+	if by.Level >= release.ValkeyEncodings && !it.IsSealed() && fitsOneNode(by.ListSize, it.Entries()) {
 		return "listpack"
 	}
 	return "quicklist"
@@ -156,15 +157,20 @@ func fitsOneNode(setting int64, elements seq.Seq) bool {
 }
 
 // Length implements [value.Merger].
-func (Type) Length(v *draft.Collection) int { return v.Len() }
+func (Type) Length(v *draft.Collection) int { return v.Count() }
 
 // Merge implements [value.Merger]. All elements arrive at once, so consumers take them in their order.
 func (Type) Merge(to, from *draft.Collection, left bool) (rest int) {
 	at, event := to.Len(), "rpush"
+	first, second := to.Sealed(), from.Sealed()
 	if left {
 		at, event = 0, "lpush"
+		first, second = second, first
 	}
 	to.Adopt(at, from, 0, from.Len())
+	if first.Blocks+second.Blocks > 0 {
+		to.SetSealed(new(blocks.Joined(to.Entries, &first, &second)))
+	}
 	to.Save(event)
 	return 0
 }
