@@ -209,6 +209,23 @@ func TestASpillLeavesABlockThatHasTakenThePlaceOfAnother(t *testing.T) {
 	}
 }
 
+func TestAListStaysReadableWhileATrimWaitsForABlock(t *testing.T) {
+	m := sealedQueue(t, 3000)
+	values := m.Store.Values()
+	waits := 0
+	values.OnMiss(func(fetches []*cold.Fetch, _ bool) error {
+		waits++
+		require.NoError(t, m.Store.CheckCollections())
+		fetches[0].Run()
+		values.Supply(fetches[0])
+		return nil
+	})
+	for range 20 {
+		m.Expect("RPUSH q a b", ":", "LTRIM q 0 -6", "OK")
+	}
+	require.Positive(t, waits)
+}
+
 func TestBlocksReturnIntoMemoryWithoutValuesOnDisk(t *testing.T) {
 	m := sealedQueue(t, 100)
 	m.Expect("DISKV.SETTINGS values-on-disk no", "OK")

@@ -65,25 +65,20 @@ func (s *Summary) count(row seq.Entry, sign int) {
 	}
 }
 
-func (s *Summary) fields() [10]*int {
-	return [...]*int{&s.Head.Entries, &s.Head.Bytes, &s.Tail.Entries, &s.Tail.Bytes, &s.Blocks, &s.Elements, &s.Bytes, &s.Cold, &s.RowBytes, &s.Base}
-}
-
 // Encode returns the summary as an item keeps it in memory.
 func (s *Summary) Encode() []byte {
-	fields := s.fields()
+	fields := [...]int{s.Head.Entries, s.Head.Bytes, s.Tail.Entries, s.Tail.Bytes, s.Blocks, s.Elements, s.Bytes, s.Cold, s.RowBytes, s.Base}
 	b := make([]byte, 0, 8*len(fields))
 	for _, field := range fields {
-		b = binary.LittleEndian.AppendUint64(b, uint64(*field))
+		b = binary.LittleEndian.AppendUint64(b, uint64(field))
 	}
 	return b
 }
 
 // Decode is the inverse of Encode.
 func (s *Summary) Decode(b []byte) {
-	for i, field := range s.fields() {
-		*field = int(binary.LittleEndian.Uint64(b[8*i:]))
-	}
+	field := func(i int) int { return int(binary.LittleEndian.Uint64(b[8*i:])) }
+	*s = Summary{End{field(0), field(1)}, End{field(2), field(3)}, field(4), field(5), field(6), field(7), field(8), field(9)}
 }
 
 // Of returns the list of some entries whose rows have passed [CheckRow]. It looks at all of them.

@@ -95,7 +95,9 @@ func Replacement(c *command.Call, key []byte, kind keyspace.Type) Collection {
 // path. The command must then call Save after a change, unless its budget is overdrawn. It must
 // not read an earlier version of the entries after a splice, such as one in an iteration or in
 // another draft of the key.
-func (v *Collection) InPlace() { v.inPlace = true }
+//
+// It does nothing for a sealed list. Its member looks at the stored blocks while a command waits for one of them.
+func (v *Collection) InPlace() { v.inPlace = v.Blocks == nil }
 
 // Len returns the number of entries.
 func (v *Collection) Len() int { return v.Entries.Len() }

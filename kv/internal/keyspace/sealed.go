@@ -9,8 +9,8 @@ import (
 	"diskv/kv/internal/blocks"
 )
 
-// The item of a sealed list (package blocks) has the entries as its tree, and the summary as its value. An edit in place
-// leaves the summary of the old item valid. The sizes of the item are those of the plain list, so sealing changes no account of bytes.
+// The item of a sealed list (package blocks) has the entries as its tree, and the summary as its value.
+// Its sizes are those of the plain list, so sealing changes no account of bytes.
 //
 // Outside its list, a block is a string item with the key of the list and the slot of the block. So the files, the cache and
 // repair need not know blocks. Such an item is flat at any length, and no shard ever has one.

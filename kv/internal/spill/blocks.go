@@ -15,20 +15,20 @@ const (
 	nearBytes = 1 << 20
 	// reachedBlocks exceeds the blocks that pops can open between two looks of the leader at a list.
 	reachedBlocks = 4096
+	// maxNearLists bounds the lists whose near blocks a member remembers.
+	maxNearLists = 64
 )
 
 // needed yields the values that some declared items stand for. Of a sealed list, those are the missing blocks near its ends.
 func (v *Values) needed(declared iter.Seq[keyspace.Item]) iter.Seq[keyspace.Item] {
 	return func(yield func(keyspace.Item) bool) {
 		for it := range declared {
-			if !it.IsSealed() {
-				if !yield(it) {
-					return
-				}
-				continue
+			values := []keyspace.Item{it}
+			if it.IsSealed() {
+				values = v.missingBlocks(it)
 			}
-			for _, tail := range []bool{true, false} {
-				if more := v.yieldNear(it, tail, yield); !more {
+			for _, value := range values {
+				if !yield(value) {
 					return
 				}
 			}
@@ -36,9 +36,24 @@ func (v *Values) needed(declared iter.Seq[keyspace.Item]) iter.Seq[keyspace.Item
 	}
 }
 
-// yieldNear yields the missing blocks near an end, and returns false if no more are wanted. It also yields the blocks within reach that
-// a cleaning could not read. A leader then refuses the pops of the list, before one of them stops every member.
-func (v *Values) yieldNear(it keyspace.Item, tail bool, yield func(keyspace.Item) bool) (more bool) {
+// missingBlocks returns the near blocks of a list that are not in memory. All pops of a batch ask about the same item, so it keeps
+// the answer until the cache may have changed.
+func (v *Values) missingBlocks(it keyspace.Item) []keyspace.Item {
+	missing, known := v.nearBlocks[it]
+	if known {
+		return missing
+	}
+	missing = v.appendNear(v.appendNear(nil, it, true), it, false)
+	if v.nearBlocks == nil || len(v.nearBlocks) == maxNearLists {
+		v.nearBlocks = map[keyspace.Item][]keyspace.Item{}
+	}
+	v.nearBlocks[it] = missing
+	return missing
+}
+
+// appendNear appends the missing blocks near an end. It also appends the blocks within reach that a cleaning could not read.
+// A leader then refuses the pops of the list, before one of them stops every member.
+func (v *Values) appendNear(dst []keyspace.Item, it keyspace.Item, tail bool) []keyspace.Item {
 	list := it.Sealed()
 	distance, passed := list.End(tail).Bytes, 0
 	for _, b := range list.All(tail) {
@@ -51,11 +66,11 @@ func (v *Values) yieldNear(it keyspace.Item, tail bool, yield func(keyspace.Item
 		if b.Value != nil || !near && !v.files.stuck[b.Ref.File] {
 			continue
 		}
-		if cached := v.cache.expect(b.Ref); !cached && !yield(keyspace.BlockItem(it.Key(), b)) {
-			return false
+		if cached := v.cache.expect(b.Ref); !cached {
+			dst = append(dst, keyspace.BlockItem(it.Key(), b))
 		}
 	}
-	return true
+	return dst
 }
 
 // positions remembers where the last searches have found their blocks. A member asks for each of its lost values many times a second,

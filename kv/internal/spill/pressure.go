@@ -36,6 +36,7 @@ func (v *Values) withoutValues(sums keyspace.Spillable) int64 {
 
 // trim shrinks the cache to the memory that unspilled values leave.
 func (v *Values) trim() {
+	v.nearBlocks = nil
 	if v.cache.bytes == 0 {
 		return
 	}

@@ -59,17 +59,18 @@ type Host interface {
 
 // Values holds the files and the cache of a store. It implements [cold.Machine] and [keyspace.Values].
 type Values struct {
-	host      Host
-	config    cold.Config
-	files     files
-	cache     cache
-	await     cold.Await // nil: the owner reads
-	job       *job       // nil: none is under way
-	reader    reader
-	cleaning  cleaning
-	totals    cold.Stats
-	positions positions
-	late      func() // the rest of the restore; see [Restore.LoadIndexes]
+	host       Host
+	config     cold.Config
+	files      files
+	cache      cache
+	await      cold.Await // nil: the owner reads
+	job        *job       // nil: none is under way
+	reader     reader
+	cleaning   cleaning
+	totals     cold.Stats
+	positions  positions
+	nearBlocks map[keyspace.Item][]keyspace.Item // see missingBlocks
+	late       func()                            // the rest of the restore; see [Restore.LoadIndexes]
 
 	unspillable int64 // see census
 	fetched     int64 // bytes since the last spill began
@@ -98,6 +99,7 @@ func (v *Values) Attached() cold.Config { return v.config }
 func (v *Values) Close() {
 	v.files.release(v.files.numbers)
 	v.cache = cache{}
+	v.nearBlocks = nil
 	v.config.Disk = nil
 	v.job = nil
 }

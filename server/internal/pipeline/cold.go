@@ -32,6 +32,7 @@ func (b *batch) limitCold(r *replica.Replica, requests int) int {
 		return min(requests, maxUnseenRequests)
 	}
 	var fetches []*cold.Fetch
+	counted := map[cold.Ref]bool{} // all pops of a sealed list name the same blocks
 	left := maxColdBytes
 	for i := range requests {
 		if !b.reqs[i].isLogged() {
@@ -39,7 +40,10 @@ func (b *batch) limitCold(r *replica.Replica, requests int) int {
 		}
 		fetches = values.Needs(fetches[:0], b.reqs[i].Encoded, left)
 		for _, f := range fetches {
-			left -= int(f.Length)
+			if !counted[f.Ref] {
+				counted[f.Ref] = true
+				left -= int(f.Length)
+			}
 		}
 		if left <= 0 {
 			b.rewrites = true
