@@ -133,7 +133,7 @@ func (s *scene) filler(bytes int) *operation {
 // block lets a worker wait at a member for an empty queue. It returns nil if that fails.
 func (s *scene) block(n *node) *wait {
 	for _, i := range s.dice.Perm(len(pops)) {
-		if slices.ContainsFunc(pops[i].queues, func(q string) bool { return s.jobs.queued[q] > 0 }) {
+		if slices.ContainsFunc(pops[i].queues, func(q string) bool { return len(s.jobs.queued[q]) > 0 }) {
 			continue
 		}
 		t := s.await(n, pops[i])

@@ -21,6 +21,8 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 	switch {
 	case op == nil && (evicts(command) || renewsFeed(command) || feedsMessages(command) || switchesLeases(command) || switchesValues(command) || isCrossed(command) || bytes.Equal(command, addHeirUser)):
 		return
+	case op == nil && switchesSealing(command):
+		return
 	case op == nil && m.choosesForward(command):
 		c.w.mark("cluster: a group without a config logs its option forward")
 		return
@@ -53,6 +55,9 @@ func (c *checker) executedFirst(m *machine, op *operation, command, reply []byte
 		m.checkMemory(op, command)
 		c.wrote(s, command)
 		c.versions.executed(c.w, op, logPosition{m.slot, m.commands})
+		if op.backlog != nil {
+			c.w.backlog.executed(op)
+		}
 		if op.verb == verbPutFor {
 			c.deadlines[op.arg] = m.logTime + int64(op.ttl)
 		}

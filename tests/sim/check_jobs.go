@@ -17,6 +17,7 @@ import (
 //     that it took nothing.
 //   - A member reports exactly the jobs that the log has taken. It never reports Unknown.
 //   - A job is delivered at most once.
+//   - A pop takes the outermost jobs of its list, and the list keeps the order of the others.
 //   - A refund succeeds, also above the memory limit.
 //   - A command that times out has seen each of its queues empty.
 //   - In the end a job is delivered, or is in its queue. Otherwise the process that held it
@@ -24,7 +25,7 @@ import (
 type ledger struct {
 	w      *world
 	all    []*job
-	queued map[string]int        // number of jobs, by queue
+	queued map[string][]*job     // by queue; those of a list are in its order
 	filled map[string]paxos.Slot // the last slot that added a job to the empty queue
 	missed missedQueues
 }
@@ -38,12 +39,12 @@ type job struct {
 }
 
 func newLedger(w *world) *ledger {
-	return &ledger{w: w, queued: make(map[string]int), filled: make(map[string]paxos.Slot)}
+	return &ledger{w: w, queued: make(map[string][]*job), filled: make(map[string]paxos.Slot)}
 }
 
 // add creates a job that is not in its queue yet.
 func (l *ledger) add(queue string) *job {
-	j := &job{name: "j" + strconv.Itoa(len(l.all)), queue: queue}
+	j := &job{name: jobPrefix + strconv.Itoa(len(l.all)), queue: queue}
 	if l.w.aboutValues && len(l.all)%4 != 0 { // long enough for its queue to spill
 		j.name += strings.Repeat(".", cold.MinValue)
 	}
@@ -53,7 +54,7 @@ func (l *ledger) add(queue string) *job {
 
 // in returns the jobs that a reply names.
 func (l *ledger) in(v resp.Value) (jobs []*job) {
-	if len(v.Str) > 0 && v.Str[0] == 'j' {
+	if strings.HasPrefix(string(v.Str), jobPrefix) {
 		return []*job{l.all[must(strconv.Atoi(strings.TrimRight(string(v.Str[1:]), ".")))]}
 	}
 	for _, e := range v.Elems {
@@ -81,11 +82,17 @@ func (l *ledger) added(m *machine, op *operation, reply []byte) {
 		if j.queued || j.delivered || j.holder != op.wait {
 			w.fail("%v adds job %s a second time", op, j.name)
 		}
-		if l.queued[j.queue] == 0 {
+		if len(l.queued[j.queue]) == 0 {
 			l.filled[j.queue] = paxos.Slot(m.slot)
 		}
 		j.queued, j.holder = true, nil
-		l.queued[j.queue]++
+	}
+	if queue := op.adds[0].queue; op.words[0] == "LPUSH" { // a refund
+		l.queued[queue] = slices.Concat(op.adds, l.queued[queue])
+	} else if op.wait != nil {
+		l.queued[queue] = slices.Concat(l.queued[queue], reversed(op.adds))
+	} else {
+		l.queued[queue] = slices.Concat(l.queued[queue], op.adds)
 	}
 }
 
@@ -101,7 +108,15 @@ func (l *ledger) taken(op *operation, reply []byte) {
 			l.w.fail("%v takes job %s, which is in no queue", op, j.name)
 		}
 		j.queued, j.holder = false, t
-		l.queued[j.queue]--
+		queue := l.queued[j.queue]
+		i, outermost := slices.Index(queue, j), 0
+		if op.words[0] == "BRPOP" {
+			outermost = len(queue) - 1
+		}
+		if i != outermost && j.queue != sortedSet {
+			l.w.fail("%v takes job %s before job %s", op, j.name, queue[outermost].name)
+		}
+		l.queued[j.queue] = slices.Delete(queue, i, i+1)
 	}
 }
 
@@ -131,7 +146,7 @@ func (c *checker) waited(t *wait, r replica.Reply) {
 	case r.Outcome == replica.Done && len(r.Data) == 0 && q.claimsEmpty:
 		w.mark("members: wait timed out")
 		for _, queue := range t.queues {
-			if w.jobs.queued[queue] > 0 && w.jobs.filled[queue] <= q.floor {
+			if len(w.jobs.queued[queue]) > 0 && w.jobs.filled[queue] <= q.floor {
 				w.fail("%v at member %d times out, though queue %s has had jobs all the time", q.op, t.at.id, queue)
 			}
 		}
@@ -147,7 +162,11 @@ func (w *group) countJobs() {
 	var found []*job
 	for _, queue := range queues {
 		op := w.mustServe(reader, func() *operation { return w.list(queue) })
-		found = append(found, l.in(must(parseReply([]byte(op.reply))))...)
+		jobs := l.in(must(parseReply([]byte(op.reply))))
+		if queue != sortedSet && !slices.Equal(jobs, l.queued[queue]) {
+			w.fail("queue %s has other jobs than the log says, or another order: %q", queue, op.reply)
+		}
+		found = append(found, jobs...)
 	}
 	for _, j := range l.all {
 		i := slices.Index(found, j)

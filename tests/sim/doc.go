@@ -40,7 +40,7 @@
 // and former members keep running (hosts.go).
 //
 // In half of the runs the members read under leases (leases.go). A run of any kind may keep values on disk (values.go),
-// whose reads may fail at all members (outages.go). In runs about scripts, members try them as reads (trials.go).
+// whose reads may fail at all members (outages.go), and the middles of long queues (backlogs.go). In runs about scripts, members try them as reads (trials.go).
 // In runs about the proxy, applications reach the group through its decisions (proxy.go).
 //
 // In other runs a group follows a simulated Redis (source.go), or ends with a machine that is rolled

@@ -32,6 +32,9 @@ func (w *world) drawEviction(d dice) eviction {
 	if !w.light {
 		room += w.ops * w.load.value / 4
 	}
+	if w.backlog != nil {
+		room += backlogMemory
+	}
 	return eviction{policy: policies[d.IntN(len(policies))], limit: kv.New().Memory() + int64(room/2+d.IntN(room))}
 }
 

@@ -29,6 +29,9 @@ func (o *operation) step(v value) (bool, value) {
 	if o.key[0] == keyBank {
 		return o.bankStep(v)
 	}
+	if o.backlog != nil {
+		return o.backlogStep(v)
+	}
 	if o.module == filter || o.module == document && !o.reads() {
 		return o.moduleStep(v)
 	}

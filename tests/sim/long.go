@@ -69,13 +69,15 @@ func (o *operation) canBeLong() bool {
 		return o.verb == verbTransfer
 	case keyRegister, keyCounter, keyList, keyVolatile:
 		return o.verb != verbTransact && o.bag != bag.ScriptedHash && !o.merges
+	case keyBacklog:
+		return o.backlog != nil && !o.backlog.inScript
 	}
 	return false
 }
 
 // scripted reports whether the operation runs a script.
 func (o *operation) scripted() bool {
-	return o.work > 0 || o.tried || o.bag == bag.ScriptedHash || o.merges
+	return o.work > 0 || o.tried || o.bag == bag.ScriptedHash || o.merges || o.backlog != nil && o.backlog.inScript
 }
 
 const (

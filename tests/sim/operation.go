@@ -56,6 +56,8 @@ type operation struct {
 	tried  bool          // runs in a script that a member first tries as a read
 	words  []string      // replace the command of the verb, unless nil
 
+	backlog *backlogCommand // nil unless its key is a backlog
+
 	transfer transfer // for verbTransfer
 	seen     balances // the values read from a bank
 
@@ -129,6 +131,9 @@ func (o *operation) shortArgs(phase int) []string {
 	}
 	if o.module != noModule {
 		return o.moduleArgs()
+	}
+	if o.backlog != nil {
+		return o.backlog.args(o.key)
 	}
 	if o.merges {
 		return o.mergeArgs()
@@ -204,6 +209,7 @@ const (
 	keyCounter  = 'c' // incr, transact, delete, get
 	keyList     = 'l' // append of unique markers to any type, get
 	keyVolatile = 'v' // put with a time to live, get
+	keyBacklog  = 'j' // the commands of a queue, as appends and gets; see backlogs.go
 
 	// Only in a group that owns every shard.
 	keyBank   = 'b' // transfer, transact, get; see bank.go
@@ -242,6 +248,9 @@ func (k *keyUse) use() *keyUse {
 
 // drawKey draws the key for an operation.
 func (w *world) drawKey(d dice) *keyUse {
+	if w.backlog != nil && d.chance(backlogShare) {
+		return w.keys[len(w.keys)-1].use()
+	}
 	if d.chance(w.load.hot) {
 		return w.keys[0].use()
 	}
@@ -296,7 +305,7 @@ func (o *operation) drawVerb(d dice) {
 		case p < 0.7:
 			o.verb = verbDelete
 		}
-	case keyList:
+	case keyList, keyBacklog:
 		if p < 0.7 {
 			o.verb = verbAppend
 		}
@@ -336,6 +345,9 @@ func (w *world) record(op *operation) {
 		op.bag = bag.Kind((hash([]byte(op.key)) + w.seed) % uint64(bag.Kinds))
 		w.chooseModule(op)
 		w.chooseMerge(op)
+	}
+	if op.key[0] == keyBacklog {
+		w.chooseBacklogCommand(op)
 	}
 	op.field = w.isField(op.key)
 	w.mayLengthen(op)

@@ -183,16 +183,35 @@ func (s *sidecar) runWriter() {
 				}
 				pipeline = a.add(pipeline, "EXEC", shows(2))
 			default:
-				j := &proxiedJob{name: strconv.Itoa(len(s.jobs))}
-				s.jobs = append(s.jobs, j)
-				pipeline = a.add(pipeline, "RPUSH "+proxiedQueue+" "+j.name, func(reply resp.Value) {
-					j.pushed, j.uncertain = reply.Err() == nil, isUnknown(reply)
-				})
+				pipeline = a.addAll(pipeline, []exchange{s.push()})
 			}
 		}
 		a.send(pipeline, next)
 	}
 	a.send(a.add(nil, "HELLO 3", ignore), next)
+}
+
+// push returns the push of a new job. In a run with backlogs, the jobs are long, and some pushes are bursts.
+func (s *sidecar) push() exchange {
+	count, padding := 1, ""
+	if p := s.w.backlog; p != nil {
+		padding = strings.Repeat(".", 100)
+		if len(s.jobs) < 8*burstJobs && p.dice.chance(0.1) {
+			count = burstJobs
+		}
+	}
+	words, first := []string{"RPUSH", proxiedQueue}, len(s.jobs)
+	for range count {
+		j := &proxiedJob{name: strconv.Itoa(len(s.jobs)) + padding}
+		s.jobs = append(s.jobs, j)
+		words = append(words, j.name)
+	}
+	return exchange{words, func(reply resp.Value) {
+		for _, j := range s.jobs[first : first+count] {
+			j.pushed = reply.Err() == nil
+			j.uncertain = isUnknown(reply)
+		}
+	}}
 }
 
 // paddedIncrement returns an increment whose reply the group must hold. Two bulky ones fill the memory for that.
@@ -276,7 +295,7 @@ func (s *sidecar) visit(commands []exchange) *application {
 }
 
 func (s *sidecar) deliver(name resp.Value) {
-	j := s.jobs[must(strconv.Atoi(string(name.Str)))]
+	j := s.jobs[must(strconv.Atoi(strings.Trim(string(name.Str), ".")))]
 	j.deliveries++
 	if j.deliveries > 1 {
 		s.w.fail("job %s behind the proxy exists twice", j.name)

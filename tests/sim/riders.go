@@ -50,7 +50,7 @@ func (w *group) addRiders(p *pipeline) {
 }
 
 func (o *operation) mayHaveRider() bool {
-	return o.modelled() && slices.Contains([]byte{keyRegister, keyCounter, keyList, keyVolatile}, o.key[0])
+	return o.modelled() && slices.Contains([]byte{keyRegister, keyCounter, keyList, keyVolatile, keyBacklog}, o.key[0])
 }
 
 // Ride answers a rider for the replica.

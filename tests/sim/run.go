@@ -56,6 +56,7 @@ type world struct {
 	load         load
 	long         longPlan
 	pieces       piecePlan
+	backlog      *backlogPlan // nil: the run has no backlogs
 	trace        trace
 	marks        marks
 	faults       int
@@ -135,6 +136,9 @@ func Run(o Options) (res Result) {
 	}
 	if o.Source {
 		w.ops = 0
+	}
+	if o.hasBacklogs() {
+		w.backlog = &backlogPlan{dice: newDice(o.Seed, 18), length: map[string]int{}}
 	}
 	w.jobs = newLedger(w)
 	w.drawLong()
@@ -301,6 +305,11 @@ func (w *world) build() {
 	if d := newDice(w.seed, 13); w.moves == nil && !w.follows && !w.jumps() && d.chance(0.3) {
 		w.eviction = w.drawEviction(d)
 		w.addKeys(slices.Repeat([]byte{keyCache}, cacheKeys)...)
+	}
+	if w.backlog != nil {
+		w.addKeys(keyBacklog)
+		w.load.plain = max(w.load.plain, 1)
+		w.load.workers = max(w.load.workers, 1)
 	}
 	for _, g := range w.groups {
 		g.build()

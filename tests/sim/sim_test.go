@@ -153,6 +153,7 @@ func TestValuesMeetRareEvents(t *testing.T) {
 	wanted := []mark{
 		"values: value repaired", "values: changed value needs a snapshot", "values: file is missing", "values: snapshot serves a peer",
 		"values: transfer with files", "values: log serves a peer",
+		"values: block spilled", "values: block read from the disk", "values: block repaired",
 	}
 	for seed := uint64(8); len(wanted) > 0; seed += 8 { // see chooseKind
 		require.Less(t, seed, uint64(800), "no run has met %q", wanted)

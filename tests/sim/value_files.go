@@ -205,6 +205,9 @@ type valueWriter struct {
 }
 
 func (w *valueWriter) Append(value []byte) (int64, error) {
+	if isBlock(value) {
+		w.disk.node.w.mark("values: block spilled")
+	}
 	w.content = append(w.content, value...)
 	return int64(len(w.content) - len(value)), nil
 }
@@ -265,6 +268,9 @@ func (f *valueFile) Patch(value []byte, offset int64) error {
 		return errDisk
 	}
 	w.mark("values: value repaired")
+	if isBlock(value) {
+		w.mark("values: block repaired")
+	}
 	if f.absent != nil {
 		clear(f.absent[offset:end])
 	}

@@ -33,6 +33,11 @@ type valuePlan struct {
 	contents map[cold.FileID][]byte
 }
 
+// contentOf returns the sound bytes that a fetch asks for.
+func (p *valuePlan) contentOf(f *cold.Fetch) []byte {
+	return p.contents[f.File.Info().ID][f.Ref.Offset:][:f.Ref.Length]
+}
+
 // chooseKind makes a run about values one of all other kinds.
 func (o *Options) chooseKind() {
 	o.Ops /= 2
@@ -44,6 +49,8 @@ func (o *Options) chooseKind() {
 		o.Ops /= 2
 	case 4:
 		o.Changes = true
+	case 5:
+		o.Proxy = o.hasBacklogs()
 	case 6:
 		o.Leases = true
 	case 7:
@@ -87,6 +94,9 @@ func (w *group) startValues() {
 	}
 	d, timeout := w.values.dice, w.plan.replica.ElectionTimeout
 	w.sometimes(d, timeout/2, func() { w.setValues(!d.chance(0.03)) })
+	if w.backlog != nil {
+		w.startSealing()
+	}
 	if w.plan.size == 1 || w.steward != nil || w.plan.doom != 0 {
 		return
 	}
@@ -319,6 +329,9 @@ func (v observedValues) Supply(f *cold.Fetch) {
 	if !f.Matches(f.Value) {
 		v.of.node.w.fail("member %v supplies wrong bytes for %q", v.of.node, f.Key)
 	}
+	if isBlock(f.Value) {
+		v.of.node.w.mark("values: block read from the disk")
+	}
 	v.of.supplied++
 	v.Machine.Supply(f)
 }
@@ -392,6 +405,9 @@ func (v observedValues) OnMiss(await cold.Await) {
 			w.mark("values: logged step pauses")
 		} else {
 			w.mark("values: query misses")
+		}
+		if logged && isBlock(w.values.contentOf(fetches[0])) {
+			w.mark("values: logged step waits for a block")
 		}
 		m.paused = true
 		missedAt := w.now

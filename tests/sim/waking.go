@@ -24,7 +24,11 @@ const readersKey = "qs"
 const pushArguments = "if #ARGV > 0 then return redis.call('RPUSH', KEYS[1], unpack(ARGV)) end return 0"
 
 // pushOrScript is [world.push], or a script that names the queue and adds up to two jobs.
+// In a run with backlogs, that script refills the second list with a burst.
 func (w *world) pushOrScript(queue string) *operation {
+	if w.backlog != nil && queue == secondList && len(w.jobs.queued[queue]) < burstJobs/2 {
+		return w.pushingScript(queue, burstJobs)
+	}
 	turn := len(w.history) % 6
 	if turn > 2 || queue == sortedSet {
 		return w.push(queue)
@@ -72,7 +76,7 @@ func (l *ledger) checkPrecedence(m *machine, op *operation, reply []byte) {
 		l.missed = nil
 		return
 	}
-	owes := slices.ContainsFunc(l.missed, func(queue string) bool { return l.queued[queue] > 0 })
+	owes := slices.ContainsFunc(l.missed, func(queue string) bool { return len(l.queued[queue]) > 0 })
 	switch {
 	case !owes || m.store.Level() < release.WaitersFirst:
 	case sentBack(reply):

@@ -214,7 +214,7 @@ func (n *node) dropClients() {
 
 // stalled reports whether a wait should have ended: its worker has left, or a job is there.
 func (t *wait) stalled() bool {
-	return t.gone || t.expired || slices.ContainsFunc(t.queues, func(q string) bool { return t.at.w.jobs.queued[q] > 0 })
+	return t.gone || t.expired || slices.ContainsFunc(t.queues, func(q string) bool { return len(t.at.w.jobs.queued[q]) > 0 })
 }
 
 // feedWorkers gives a job to each worker that still waits after the faults.
