@@ -59,7 +59,7 @@ func (a *app) runCommand() *cobra.Command {
 	f.IntVar(&o.Members, "members", 5, "`number` of members of each group")
 	f.IntVar(&o.Clients, "clients", 12, "`number` of Go clients; the run adds plain clients at every member")
 	f.BoolVar(&o.NoLocalReads, "no-local-reads", false, "turn the setting local-reads off")
-	f.BoolVar(&o.ValuesOnDisk, "values-on-disk", false, "turn that setting on, and write values that move to the disk")
+	f.BoolVar(&o.ValuesOnDisk, "values-on-disk", false, "turn that setting and list-spill-bytes on, and write values and lists that move to the disk")
 	s.flags(cmd)
 	return cmd
 }

@@ -48,5 +48,5 @@ func TestHealing(t *testing.T) {
 }
 
 func TestValueFiles(t *testing.T) {
-	enumerate(t, "values", "value files", "values cleaned", "value files dropped", "value files received")
+	enumerate(t, "values", "value files", "values cleaned", "value files dropped", "value files received", "list sealed")
 }

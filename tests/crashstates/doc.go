@@ -24,7 +24,7 @@
 //     an empty one, and restarts again.
 //   - healing: each kind of file is deleted or shortened under a single node and under a member. Until
 //     the repair has ended, a power cut may also leave a loss that the start detects.
-//   - values: single and member with values-on-disk, and a value file that is deleted under a single node.
+//   - values: single and member with values-on-disk and a sealed list, and a value file that is deleted under a single node.
 //
 // The checks are in single.go and member.go. A single node must serve each key in a version between
 // the last acknowledged and the last sent one, and repeat the last reply of each session. A member

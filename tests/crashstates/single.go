@@ -75,6 +75,7 @@ func runSingle(ctx context.Context, r *run) ([]*trace, error) {
 		if i%2 == 0 {
 			err = <-load
 			r.countCleaned(n)
+			r.countSealed(t.options.Listen)
 			err = errors.Join(err, t.stop(n))
 		} else {
 			err = t.cut(n, perRound, r.cutSeed(i/2), load) // after about half of the writes

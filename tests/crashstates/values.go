@@ -33,7 +33,7 @@ func runValues(ctx context.Context, r *run) (all []*trace, _ error) {
 // node must copy values to clean its files.
 const restingKeys = 16
 
-// resting returns the writers of these keys, if the run has values on disk.
+// resting returns the writers of these keys and of a backlog, if the run has values on disk.
 func (r *run) resting() (w single) {
 	for i := 0; r.valuesOnDisk && i < restingKeys; i++ {
 		key := fmt.Sprint("resting", i)
@@ -42,10 +42,31 @@ func (r *run) resting() (w single) {
 			return []string{"SET", key, value}, version{value: value}
 		}})
 	}
+	if r.valuesOnDisk {
+		w = append(w, backlog())
+	}
 	return w
 }
 
-// configure gives a group the setting of the run.
+const (
+	backlogKey = "list-backlog"
+	pushAndPop = "redis.call('RPUSH', KEYS[1], ARGV[1]) redis.call('LPOP', KEYS[1], ARGV[2]) return redis.call('LLEN', KEYS[1])"
+)
+
+// backlog returns the writer of a sealed list. Each command pushes a job that fills a block, and some also pop jobs.
+func backlog() *writer {
+	return &writer{key: backlogKey, appends: true, next: func(n int, v version) ([]string, version) {
+		job, pops := fmt.Sprint(n, strings.Repeat(".", 300), " "), 0
+		if n > 16 && n%4 == 0 {
+			pops = 3
+		}
+		jobs := strings.SplitAfter(v.value+job, " ")
+		jobs = jobs[pops : len(jobs)-1]
+		return []string{"EVAL", pushAndPop, "1", backlogKey, job, fmt.Sprint(pops)}, version{value: strings.Join(jobs, ""), reply: int64(len(jobs))}
+	}}
+}
+
+// configure gives a group the settings of the run.
 func (r *run) configure(addr string) error {
 	if !r.valuesOnDisk {
 		return nil
@@ -55,7 +76,7 @@ func (r *run) configure(addr string) error {
 		return err
 	}
 	defer c.Close()
-	_, err = c.Do("CONFIG", "SET", "values-on-disk", "yes")
+	_, err = c.Do("CONFIG", "SET", "values-on-disk", "yes", "list-spill-bytes", "1")
 	return err
 }
 
@@ -63,6 +84,19 @@ func (r *run) configure(addr string) error {
 func (r *run) countCleaned(n *running) {
 	if s, err := n.Status(); err == nil && s.Values.Cleaned > 0 {
 		r.report.Marks["values cleaned"]++
+	}
+}
+
+// countSealed notes whether a node has sealed the backlog.
+func (r *run) countSealed(addr string) {
+	c, err := process.Dial(addr)
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	_, err = c.Do("LPOS", backlogKey, "job")
+	if err != nil && strings.Contains(err.Error(), "needs the whole list") {
+		r.report.Marks["list sealed"]++
 	}
 }
 

@@ -187,6 +187,14 @@ func (g *Group) Configure(ctx context.Context, name, value string) error {
 	})
 }
 
+// UseValueFiles turns values-on-disk on, and lets each list of a few KiB be sealed into tiny blocks.
+func (g *Group) UseValueFiles(ctx context.Context) error {
+	if err := g.Configure(ctx, "values-on-disk", "yes"); err != nil {
+		return err
+	}
+	return g.Configure(ctx, "list-spill-bytes", "1")
+}
+
 // AwaitField waits until a field of INFO has a value on all members.
 func (g *Group) AwaitField(ctx context.Context, field, value string) error {
 	return Await(ctx, field+":"+value, func() error {

@@ -59,7 +59,7 @@ func (s *site) open(ctx context.Context, system volume.System, l layout, o *Opti
 		}
 	}
 	if l.valuesOnDisk {
-		return s.group.Configure(ctx, "values-on-disk", "yes")
+		return s.group.UseValueFiles(ctx)
 	}
 	return nil
 }

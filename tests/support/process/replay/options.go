@@ -15,7 +15,7 @@ type Options struct {
 	Clients  int           `json:"clients"` // Go clients; a run adds plain clients and readers
 	// NoLocalReads turns the setting local-reads off, so that every read asks another member.
 	NoLocalReads bool `json:"no_local_reads,omitempty"`
-	// ValuesOnDisk turns that setting on, and makes the values long enough for it.
+	// ValuesOnDisk turns that setting and list-spill-bytes on, and makes the values long enough for them.
 	ValuesOnDisk bool `json:"values_on_disk,omitempty"`
 
 	Binary string    `json:"-"` // path of diskvd; a new build by default

@@ -183,7 +183,7 @@ func (r *run) configure(ctx context.Context) (err error) {
 	}
 	if r.o.ValuesOnDisk {
 		for _, g := range r.cluster.Groups {
-			err = errors.Join(err, g.Configure(ctx, "values-on-disk", "yes"))
+			err = errors.Join(err, g.UseValueFiles(ctx))
 		}
 	}
 	return err

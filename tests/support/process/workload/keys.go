@@ -25,6 +25,8 @@ const (
 	// read for the last time and deleted.
 	maxChecked = 10_000
 	auditEvery = 50 * time.Millisecond
+	// listMark is the size of a long mark in a list. With list-spill-bytes 1, five of them seal it.
+	listMark = 520
 )
 
 // keyKind is a kind of key.
@@ -113,16 +115,19 @@ func (a *actor) beginIn(p *pool, readOnly bool) *call {
 		c.Verb = pick(a.random, k.verbs)
 	}
 	if c.Verb == Put || c.Verb == Append {
-		c.Arg = a.newMark()
+		c.Arg = a.newMark(k.name)
 	}
 	return c
 }
 
-// newMark returns a value that no other operation writes.
-func (a *actor) newMark() string {
+// newMark returns a value for a key that no other operation writes.
+func (a *actor) newMark(key string) string {
 	digits := 0
 	if a.o.LongMarks {
 		digits = cold.MinValue
+	}
+	if a.o.LongMarks && bag.Of(key) == bag.List {
+		digits = listMark
 	}
 	return fmt.Sprintf("%d.%0*d%s", a.id, digits, a.marks.Add(1), markEnd)
 }

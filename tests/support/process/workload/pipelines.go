@@ -29,7 +29,7 @@ func (v *visitor) pipeline(p *pool) {
 	for range 2 + v.random.IntN(maxPipeline-1) {
 		o := Op{Key: k.name, Client: v.id, Verb: pick(v.random, k.verbs), Call: begun}
 		if o.Verb == Append {
-			o.Arg = v.newMark()
+			o.Arg = v.newMark(o.Key)
 		}
 		k.ops, commands = append(k.ops, o), append(commands, o.command())
 	}

@@ -91,7 +91,7 @@ func (v *visitor) transact(ledgers *pool) {
 		watched := i == 0 && c.Arg == watchForm
 		c.Arg += " " + string(pick(v.random, []byte(columns)))
 		if !watched && v.random.IntN(2) == 0 {
-			c.Arg += "=" + v.newMark()
+			c.Arg += "=" + v.newMark(c.Key)
 		}
 	}
 	v.record(&c.Op, c.setResult(v.sendTransaction(&c.Op)))

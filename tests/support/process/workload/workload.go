@@ -43,7 +43,7 @@ type Options struct {
 	Sharded   bool          // Members belong to a sharded cluster
 	Pause     time.Duration // upper limit of the random pause before each operation
 	Timeout   time.Duration // time limit of an operation of Client
-	LongMarks bool          // each written value is long enough for a value file
+	LongMarks bool          // each written value is long enough for a value file, and a few seal a list
 	Seed      uint64
 
 	// Several goroutines call these functions.
