@@ -22,6 +22,8 @@
 // serve every acknowledged one, and a scrub must find their files sound. They must do so again after a restart. A member whose only
 // damage is in value files or PEERS must keep its epoch, and so its log and its vote, even if it needs a copy.
 //
+// A further test drains a sealed list with BRPOP, after each damage has hit its blocks at two members.
+//
 // The default tier runs a sample, which SEED chooses. It is larger with TEST_SIZE=full, and with the build tag e2e. With that tag and a
 // number in TURN, only one case runs. To run all cases, or some:
 //
