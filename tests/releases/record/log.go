@@ -70,6 +70,7 @@ var chapters = []workload{
 	{"scripts-in-use", recordScriptsInUse},
 	{"discarded-counts", recordDiscardedCounts},
 	{"runs", recordRuns},
+	{"backlogs", recordBacklogs},
 }
 
 // unlogged names the wrappers, which the log stores as fields, the pure queries, and FT.CURSOR, which always fails.

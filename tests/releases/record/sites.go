@@ -153,12 +153,16 @@ func convert(c *process.Cluster, p process.Programs) {
 }
 
 // spill turns values-on-disk on, and writes enough data that the next snapshot moves the values into files.
+// Some of these are the blocks of a sealed list.
 func spill(g *process.Group) {
 	check(g.Configure(ctx, "values-on-disk", "yes"))
 	check(g.Configure(ctx, "maxmemory", "1gb")) // otherwise it would depend on the data
 	for i := range 12 {
 		must(g.Members[0].Do("SETRANGE", fmt.Sprint("{a}", i, "pages"), "20000", fmt.Sprint("end ", i)))
 	}
+	check(g.Configure(ctx, "list-spill-bytes", "4kb"))
+	must(g.Members[0].Do("EVAL", "for i = 1, 200 do redis.call('rpush', KEYS[1], i .. ('.'):rep(100)) end", "1", "{a}backlog"))
+	check(g.Configure(ctx, "list-spill-bytes", "0")) // the other lists stay plain
 }
 
 // editSpilled changes values that are in files, so that a replay of the log must read them.
@@ -168,7 +172,11 @@ func editSpilled(g *process.Group) {
 			log.Panicf("%s has no value file", m.Name)
 		}
 	}
-	for _, line := range []string{"APPEND {a}0pages more", "DEL {a}1pages", "RENAME {a}2pages {a}renamedpages", "HSET {a}bighash 1 edited", "LPOP {a}biglist"} {
+	lines := []string{
+		"APPEND {a}0pages more", "DEL {a}1pages", "RENAME {a}2pages {a}renamedpages", "HSET {a}bighash 1 edited", "LPOP {a}biglist",
+		"LPOP {a}backlog 30",
+	}
+	for _, line := range lines {
 		must(g.Members[0].Do(strings.Fields(line)...))
 	}
 }

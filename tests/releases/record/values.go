@@ -50,3 +50,28 @@ func recordValues(r *recorder) {
 	r.expect("+OK", "DISKV.SETTINGS values-on-disk no")
 	r.mix(100)
 }
+
+// recordBacklogs logs the commands on sealed lists, with the smallest blocks and with larger ones. The images have their boundaries.
+func recordBacklogs(r *recorder) {
+	for _, setting := range []string{"1", "64kb"} {
+		r.expect("+OK", "DISKV.SETTINGS values-on-disk yes list-spill-bytes "+setting)
+		for range 4 {
+			r.repeat(100, "redis.call('rpush', '{q}jobs', i .. ('.'):rep(i * 7 % 400)) redis.call('lpush', '{q}other', ('.'):rep(200) .. i)")
+		}
+		r.image()
+		r.limitEdge(r.encode(words("SET edge a")))
+		r.next.MemoryLimit = 0
+		r.expect("-ERR not executed", "LREM {q}jobs 1 absent")
+		r.add(transaction(nil, "LPOP {q}jobs 90", "LSET {q}other 0 refused"))
+		for _, line := range []string{
+			"LINDEX {q}jobs 200", "LRANGE {q}jobs 150 160", "LPOP {q}jobs 90", "BRPOP {q}other 0", "LMPOP 1 {q}other RIGHT COUNT 90",
+			"LMOVE {q}jobs {q}other LEFT LEFT", "LTRIM {q}other 100 -20", "RENAME {q}other {q}older", "DISKV.MERGE {q}jobs {q}older LEFT", "LLEN {q}jobs",
+		} {
+			r.do(line)
+		}
+		r.image()
+		r.do("LTRIM {q}jobs 200 202")
+		r.expect(":0", "LREM {q}jobs 1 absent")
+		r.do("FLUSHALL")
+	}
+}
