@@ -166,7 +166,7 @@ func TestValuesMeetRareEvents(t *testing.T) {
 // The rules of cramped.go are at stake only if a member that has the last intact copy of a value must give up its data.
 func TestTheLastCopyOutlastsDamageAtAllMembers(t *testing.T) {
 	met := 0
-	for _, seed := range searchOrder(2, 1600, 8, 42, 154, 186) { // see chooseKind
+	for _, seed := range searchOrder(2, 1600, 8, 2, 34, 74) { // see chooseKind
 		res := Run(Options{Values: true, Seed: seed, Ops: 100})
 		require.NoError(t, res.Err)
 		met += min(res.Marks["values: data given up after all members rot"], 1)
