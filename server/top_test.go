@@ -89,6 +89,41 @@ func TestTopReadsNoValueFromTheDisk(t *testing.T) {
 	})
 }
 
+func TestTopShowsHowMuchOfAListIsOnDisk(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := groupWithValueFiles(t, 1)
+		c := g.dial(0)
+		require.Equal(t, "OK", c.do("CONFIG SET list-spill-bytes 16kb"))
+		c.pipeline(slices.Repeat([]string{"RPUSH jobs " + strings.Repeat("j", 500)}, 200)...)
+		g.Save(0)
+		g.stop(0)
+		g.start(0)
+		g.awaitReady()
+		c = g.dial(0)
+		c.do("CONFIG SET metrics-keys jobs")
+		r := c.top()
+		jobs := r.Queues[0]
+		require.EqualValues(t, 200, *jobs.Length)
+		require.NotNil(t, jobs.Growth)
+		require.Greater(t, jobs.Disk, jobs.Bytes/2)
+		var l top.List
+		require.NoError(t, json.Unmarshal([]byte(c.text("DISKV.TOP LIST 0 jobs")), &l))
+		require.Equal(t, top.List{Key: []byte("jobs"), Length: 200, Bytes: jobs.Bytes, Sealed: jobs.Disk}, l)
+		require.Equal(t, &l, r.LargestList)
+		site := "http://" + g.nodes[0].HTTPAddr()
+		awaitPage(t, nil, site+"/metrics", fmt.Sprint(`diskv_queue_disk_bytes{type="list"} `, jobs.Disk), fmt.Sprint(`diskv_key_disk_bytes{db="0",key="jobs"} `, jobs.Disk))
+
+		require.Contains(t, c.do("DISKV.TOP LIST -1 jobs"), "out of range")
+		c.pipeline("RPUSH other x", "MOVE jobs 3", "ACL SETUSER first on >p +info +scan +select db=0")
+		require.Equal(t, 3, c.top().LargestList.DB)
+		require.Contains(t, awaitPage(t, nil, "http://first:p@"+g.nodes[0].HTTPAddr()+"/cluster.json", `"needs"`), `"disk_bytes"`)
+		c.do("AUTH first p")
+		require.Nil(t, c.top().LargestList)
+		require.Contains(t, c.do("DISKV.TOP LIST 3 jobs"), "NOPERM")
+	})
+}
+
 func TestTopCountsEachCommandAtOneMember(t *testing.T) {
 	t.Parallel()
 	bubble.Test(t, func(t *testing.T) {

@@ -103,7 +103,7 @@ still catches up, 6 cluster unhealthy, 7 data differs or was left out, 8 data ke
 	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "time limit of a request (DISKV_TIMEOUT)")
 	f.BoolVar(&a.JSON, "json", false, "print JSON (DISKV_JSON)")
 	cli.GroupCommands(root, "Check a cluster", a.status(), a.top(), a.doctor(), a.scrub(), a.bench())
-	cli.GroupCommands(root, "Set up and change a group", setupCommands{&a.Program}.root(), a.init(), a.member(), a.leader(), a.option(), a.upgrade())
+	cli.GroupCommands(root, "Set up and change a group", setupCommands{&a.Program}.root(), a.init(), a.member(), a.leader(), a.option(), a.spill(), a.upgrade())
 	cli.GroupCommands(root, "Back up and restore", a.backup(), a.restore(), a.undoCommand())
 	cli.GroupCommands(root, "Move from Redis", a.migrate(), memguard.KeepOutOfPods(a.importCommand()), memguard.KeepOutOfPods(a.compare()))
 	cli.GroupCommands(root, "Read and write keys", a.get(), a.set(), a.append(), a.del(), a.scan(), a.changes())

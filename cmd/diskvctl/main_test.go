@@ -137,7 +137,7 @@ func TestHelp(t *testing.T) {
 func TestUsageErrorsAreOneLine(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		for line, want := range map[string]string{
-			"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, backup, bench, cert, changes, cluster, compare, completion, del, doctor, get, import, init, kubernetes, leader, member, migrate, option, reset-password, restore, scan, scrub, set, setup, shard, status, top, undo, upgrade, user, version`,
+			"nosuch":                   `unknown command "nosuch" for diskvctl: must be one of append, backup, bench, cert, changes, cluster, compare, completion, del, doctor, get, import, init, kubernetes, leader, member, migrate, option, reset-password, restore, scan, scrub, set, setup, shard, spill, status, top, undo, upgrade, user, version`,
 			"shard nosuch":             `unknown command "nosuch" for diskvctl shard: must be one of balance, call-off, forfeit, join, leave, move, query`,
 			"get":                      "0 arguments given; usage: diskvctl get KEY [flags]",
 			"get a b":                  "2 arguments given; usage: diskvctl get KEY [flags]",

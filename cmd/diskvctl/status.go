@@ -85,6 +85,7 @@ step. Exit status 6: the cluster is unhealthy.`,
 				return err
 			}
 			s.Differences = a.compareSetups(ctx, s.Groups)
+			a.findLargestLists(ctx, s.Groups)
 			s.assess()
 			if err := a.Result(s, func() { a.printStatus(s) }); err != nil || s.Healthy {
 				return err

@@ -134,7 +134,7 @@ func reportTables(r *top.Report) []topTable {
 	}
 	return []topTable{
 		tableOf(r.Prefixes, prefixRow, "MEMORY", "DISK", "KEYS", "NO TTL", prefixes, "LARGEST KEY"),
-		tableOf(r.Queues, queueRow, "LENGTH", "GROWTH/S", "EMPTY IN", "SIZE", "TYPE", "QUEUE"),
+		tableOf(r.Queues, queueRow, "LENGTH", "GROWTH/S", "EMPTY IN", "SIZE", "DISK", "TYPE", "QUEUE"),
 		tableOf(r.Programs, programRow, "CMD/S", "IN/S", "OUT/S", "CONNS", "HOST", "USER", "PROGRAM"),
 		tableOf(r.HotKeys, hotKeyRow, "CMD/S", "HOT KEY"),
 	}
@@ -151,12 +151,15 @@ func reportNotes(r *top.Report) (notes []string) {
 	return notes
 }
 
-func prefixRow(p *top.Prefix) []string {
-	disk := "-"
-	if p.Disk > 0 {
-		disk = bytesize.Format(p.Disk)
+func diskCell(bytes int64) string {
+	if bytes == 0 {
+		return "-"
 	}
-	return []string{bytesize.Format(p.Memory), disk, fmt.Sprint(p.Keys), fmt.Sprint(p.Lasting), inDatabase(p.DB, p.Name), p.Largest}
+	return bytesize.Format(bytes)
+}
+
+func prefixRow(p *top.Prefix) []string {
+	return []string{bytesize.Format(p.Memory), diskCell(p.Disk), fmt.Sprint(p.Keys), fmt.Sprint(p.Lasting), inDatabase(p.DB, p.Name), p.Largest}
 }
 
 func queueRow(q *top.Queue) []string {
@@ -177,7 +180,7 @@ func queueRow(q *top.Queue) []string {
 	if q.EmptyIn != nil {
 		emptyIn = roughly(*q.EmptyIn)
 	}
-	return []string{length, growth, emptyIn, bytesize.Format(q.Bytes), q.Type, inDatabase(q.DB, q.Name)}
+	return []string{length, growth, emptyIn, bytesize.Format(q.Bytes), diskCell(q.Disk), q.Type, inDatabase(q.DB, q.Name)}
 }
 
 func programRow(p *top.Program) []string {

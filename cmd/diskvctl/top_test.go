@@ -57,9 +57,9 @@ func TestTopPrintsKeysAndPrograms(t *testing.T) {
 		Scan:     &top.Scan{Age: new(200.0)},
 		Prefixes: []top.Prefix{{Name: "user:<id>:cart", Keys: 9, Lasting: 8, Memory: 900, Disk: 50 << 20, Largest: "user:1:cart"}},
 		Queues: []top.Queue{
-			{Name: "jobs", Type: "list", Bytes: 100, Length: new(int64(70)), Growth: new(5.0)},
+			{Name: "jobs", Type: "list", Bytes: 100, Disk: 80, Length: new(int64(70)), Growth: new(5.0)},
 			{Name: "mail", Type: "stream", Bytes: 100, Length: new(int64(600)), Growth: new(-2.0), EmptyIn: new(300.0)},
-			{Name: "old", DB: 2, Type: "zset", Bytes: 100},
+			{Name: "old", DB: 2, Type: "zset", Bytes: 100, Disk: 90},
 		},
 		Programs: []top.Program{{Host: "app1", User: "shop", Name: "web", Library: "redis-py", Connections: 4, Commands: 80, BytesIn: 800}},
 		HotKeys:  []top.HotKey{{Name: "flags", Commands: 75}},
@@ -70,10 +70,10 @@ some keys or programs are hidden: they need +select
 MEMORY  DISK    KEYS  NO TTL  PREFIX (3m ago)  LARGEST KEY
 900 B   50 MiB  9     8       user:<id>:cart   user:1:cart
 
-LENGTH   GROWTH/S  EMPTY IN  SIZE   TYPE    QUEUE
-70       +5        never     100 B  list    jobs
-600      -2        5m        100 B  stream  mail
-on disk  -         -         100 B  zset    old (db 2)
+LENGTH   GROWTH/S  EMPTY IN  SIZE   DISK  TYPE    QUEUE
+70       +5        never     100 B  80 B  list    jobs
+600      -2        5m        100 B  -     stream  mail
+on disk  -         -         100 B  90 B  zset    old (db 2)
 
 CMD/S  IN/S   OUT/S  CONNS  HOST  USER  PROGRAM
 80     800 B  0 B    4      app1  shop  web (redis-py)

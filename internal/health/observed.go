@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"diskv/internal/state/top"
 	"diskv/internal/sys/input"
 )
 
@@ -31,6 +32,8 @@ type Group struct {
 	CanLose int
 	Leader  *Member // not nil while the group serves
 	Members []*Member
+	// LargestList is known only to diskvctl status, and only while the group serves and is short of memory.
+	LargestList *top.List
 
 	// Its place in a sharded cluster.
 	Leaving    bool

@@ -114,6 +114,11 @@ func (j *judge) lowDisks() {
 	}
 }
 
+// Short reports whether the group refuses growing writes for lack of memory, or soon will.
+func (m *Memory) Short() bool {
+	return m.Full || m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit)
+}
+
 // memory compares the data of the group with its limit.
 func (j *judge) memory(newest *Facts) {
 	m := &newest.Memory
@@ -123,15 +128,20 @@ func (j *judge) memory(newest *Facts) {
 	}
 	next := "Delete keys, or " + raise + ". diskvctl top shows what fills the memory." + newest.diskAdvice()
 	manyScripts := m.Limit > 0 && m.Scripts > m.Limit/notableScripts
-	whenFull := next
+	whenFull := next + newest.spillHint()
 	if manyScripts { // only the first finding gives the next step
 		whenFull += " Scripts and functions take " + bytesize.Format(m.Scripts) + " of it: SCRIPT FLUSH and FUNCTION DELETE free that."
 	}
+	command := ""
+	if newest.isFilledBy(j.LargestList) {
+		whenFull, command = j.listAdvice(newest, raise)
+	}
 	switch {
 	case m.Full:
-		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+bytesize.Format(m.Limit), whenFull)
-	case m.Limit > 0 && !m.Evicts && float64(m.Used) > NearlyFull*float64(m.Limit):
-		j.find(memoryNearlyFull, fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, bytesize.Format(m.Used), bytesize.Format(m.Limit)), whenFull)
+		j.find(memoryFull, "the data of "+j.Name+" has reached its memory limit of "+bytesize.Format(m.Limit), whenFull).Command = command
+	case m.Short():
+		text := fmt.Sprintf("the data of %s uses %s of its memory limit of %s", j.Name, bytesize.Format(m.Used), bytesize.Format(m.Limit))
+		j.find(memoryNearlyFull, text, whenFull).Command = command
 	}
 	if manyScripts {
 		j.find(scriptsLarge, fmt.Sprintf("the scripts and functions of %s take %s of its memory limit of %s", j.Name, bytesize.Format(m.Scripts), bytesize.Format(m.Limit)),

@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Group {{ $labels.group }} of {{ $labels.job }} uses over 90 % of its memory, and does not evict."
-          description: Delete keys, or raise --max-memory on every member.
+          description: Delete keys, or raise --max-memory on every member. If a list is the cause, diskvctl status prints a command that moves it to disk.
 
       - alert: DiskvCommandsOverLimit
         expr: max without (kind, class) (diskv_finding{kind="commands_over_limit"}) or increase(diskv_commands_over_limit_total[10m]) > 0

@@ -101,7 +101,7 @@ func existingMetrics() map[string]string {
 	exporter{ch: exported}.values(&leader, m)
 	exporter{ch: exported}.feed(0, 0)
 	exporter{ch: exported}.wayBack(false)
-	exporter{ch: exported}.lengths(oncall.Lengths{Longest: map[string]int64{"list": 0}, Listed: make([]census.Key, 1)})
+	exporter{ch: exported}.lengths(oncall.Lengths{Longest: map[string]int64{"list": 0}, OnDisk: map[string]int64{"list": 0}, Listed: make([]census.Key, 1)})
 	indexCollector{all: make([]kv.IndexStatus, 1)}.Collect(exported)
 	exporter{ch: exported}.certificate(&certs.Expiry{})
 	close(exported)

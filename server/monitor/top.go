@@ -54,10 +54,13 @@ func (e exporter) lengths(l oncall.Lengths) {
 		e.with("type", kind).gauge("longest_queue_length",
 			"Length of the longest list, sorted set or stream. For a stream with consumer groups, the largest lag of a group.", float64(backlog))
 	}
+	for kind, bytes := range l.OnDisk {
+		e.with("type", kind).gauge("queue_disk_bytes", "Bytes on disk of the longest and largest lists, sorted sets or streams, which diskvctl top names.", float64(bytes))
+	}
 	for _, k := range l.Listed {
-		name := strconv.Quote(string(k.Name))
-		e := exporter{e.ch, prometheus.Labels{"db": strconv.Itoa(k.DB), "key": name[1 : len(name)-1]}}
+		e := exporter{e.ch, prometheus.Labels{"db": strconv.Itoa(k.DB), "key": top.Escape(string(k.Name))}}
 		e.gauge("key_bytes", "Size of a key that metrics-keys lists, in memory and on disk.", float64(k.Bytes()))
+		e.gauge("key_disk_bytes", "The part of diskv_key_bytes that is on disk.", float64(k.Disk))
 		if k.Counted || k.Type == "" {
 			e.gauge("key_length", "Length of a list, sorted set or stream that metrics-keys lists; 0 if it does not exist, and absent if it has moved to disk before it was counted.", float64(k.Length))
 			e.gauge("key_backlog", "The same, but for a stream with consumer groups the largest lag of a group.", float64(k.Backlog))

@@ -16,6 +16,7 @@ type Key struct {
 	Type    string // as in TYPE; empty: the key does not exist
 	Memory  int64  // bytes
 	Disk    int64  // bytes of a value on disk, or of the middle of a list
+	Sealed  int64  // bytes in the blocks of a list, whether or not they have reached the disk
 	Expires bool
 	Changed uint64 // the slot of its last change
 
@@ -49,7 +50,7 @@ func (id ID) Compare(other ID) int {
 	return cmp.Or(cmp.Compare(id.DB, other.DB), strings.Compare(id.Name, other.Name))
 }
 
-// The numbers of queues that a census keeps. One on disk has no known length, so it competes by its bytes.
+// The numbers of queues that a census keeps. One that is wholly on disk has no known length, so bytes on disk compete too.
 const (
 	LongestQueues = 20
 	coldQueues    = 5
@@ -64,20 +65,35 @@ type Census struct {
 	queues    map[string]*ranking // by type, so that leaderboards crowd out no list
 	coldQueue ranking
 	busyQueue ranking
+	plainList ranking
 }
 
 // Add counts a key, and keeps none of its bytes.
 func (c *Census) Add(k *Key) {
 	c.Keys++
 	c.prefixes.add(k)
-	switch {
-	case !k.Queue:
-	case k.Disk > 0 && !k.Counted:
-		c.coldQueue.add(k, k.Disk, coldQueues)
-	default:
-		c.rankingOf(k.Type).add(k, k.Backlog, LongestQueues)
-		c.busyQueue.add(k, int64(k.Changed), busyQueues)
+	if !k.Queue {
+		return
 	}
+	if k.Disk > 0 {
+		c.coldQueue.add(k, k.Disk, coldQueues)
+	}
+	if k.Disk > 0 && !k.Counted {
+		return
+	}
+	c.rankingOf(k.Type).add(k, k.Backlog, LongestQueues)
+	c.busyQueue.add(k, int64(k.Changed), busyQueues)
+	if k.Type == "list" {
+		c.plainList.add(k, k.Bytes()-k.Sealed, 1)
+	}
+}
+
+// LargestList returns the list with the most bytes outside of blocks, or nil.
+func (c *Census) LargestList() *ID {
+	if len(c.plainList) == 0 {
+		return nil
+	}
+	return new(c.plainList[0].id)
 }
 
 func (c *Census) rankingOf(kind string) *ranking {
@@ -93,9 +109,10 @@ func (c *Census) rankingOf(kind string) *ranking {
 // Prefixes returns the largest prefixes first. The last one of a database may be [Other].
 func (c *Census) Prefixes() []Prefix { return c.prefixes.largest() }
 
-// Queues returns the longest queues of each type, the busiest ones, and the largest ones on disk.
+// Queues returns the longest queues of each type, the busiest ones, the largest ones on disk, and the largest list.
 func (c *Census) Queues() []ID {
 	all := c.busyQueue.appendIDs(c.coldQueue.appendIDs(nil))
+	all = c.plainList.appendIDs(all)
 	for _, r := range c.queues {
 		all = r.appendIDs(all)
 	}

@@ -65,3 +65,16 @@ func TestEachTypeKeepsItsLongestQueues(t *testing.T) {
 	}
 	require.Equal(t, append(want, ID{Name: "growing"}, ID{Name: "jobs"}, ID{Name: "old"}), c.Queues())
 }
+
+func TestLargeListsAreKeptAlthoughOthersAreLonger(t *testing.T) {
+	var c Census
+	require.Nil(t, c.LargestList())
+	for n := range 100 {
+		c.Add(&Key{Name: fmt.Append(nil, n), Type: "list", Queue: true, Counted: true, Backlog: 1000, Memory: 10, Changed: 9})
+	}
+	c.Add(&Key{Name: []byte("sealed"), Type: "list", Queue: true, Counted: true, Backlog: 5, Memory: 900, Disk: 900, Sealed: 1700})
+	c.Add(&Key{Name: []byte("plain"), Type: "list", Queue: true, Counted: true, Backlog: 5, Memory: 500})
+	c.Add(&Key{Name: []byte("board"), Type: "zset", Queue: true, Counted: true, Backlog: 5, Memory: 600})
+	require.Equal(t, &ID{Name: "plain"}, c.LargestList())
+	require.Subset(t, c.Queues(), []ID{{Name: "sealed"}, {Name: "plain"}})
+}

@@ -16,6 +16,8 @@ const (
 	Command = "DISKV.TOP"
 	// WithKeys is its option for the prefixes and the queues, which cost a scan.
 	WithKeys = "KEYS"
+	// OneList is its option, before a database and a key, that returns a [List] instead.
+	OneList = "LIST"
 )
 
 // Report has the tables that its reader may see. Each has its largest row first.
@@ -27,6 +29,8 @@ type Report struct {
 	HotKeys  []HotKey  `json:"hot_keys"`
 	// Needs has the ACL rules that the reader lacks, such as +scan.
 	Needs []string `json:"needs"`
+	// LargestList has the most bytes that count toward the data limit. It needs a scan, and a sum of reports has none.
+	LargestList *List `json:"largest_list,omitempty"`
 }
 
 // Scan describes the pass over all keys that finds the prefixes and the queues.
@@ -53,11 +57,25 @@ type Queue struct {
 	Name  string `json:"name"`
 	Type  string `json:"type"`
 	Bytes int64  `json:"bytes"`
+	Disk  int64  `json:"disk_bytes"` // the part of Bytes that is on disk
 	// Length is nil if the value has moved to disk before it was counted. For a stream with consumer groups, it is the largest lag of a group.
 	Length  *int64   `json:"length"`
 	Growth  *float64 `json:"growth_per_second"` // nil: unknown
 	EmptyIn *float64 `json:"empty_in_seconds"`  // nil: it does not shrink
 }
+
+// List describes a list for diskvctl spill. Any other key has no length and no bytes.
+type List struct {
+	DB     int    `json:"db"`
+	Key    []byte `json:"key"` // unlike a name, it is whole and has no escapes
+	Length int64  `json:"length"`
+	Bytes  int64  `json:"bytes"`
+	Sealed int64  `json:"sealed_bytes"` // the part of Bytes that is on disk, or goes there with the next spill
+	BullMQ bool   `json:"bullmq"`       // it belongs to a queue of BullMQ
+}
+
+// Plain returns the bytes that must stay in memory.
+func (l *List) Plain() int64 { return l.Bytes - l.Sealed }
 
 // Origin identifies the program at the other end of a connection.
 type Origin struct {
@@ -93,14 +111,20 @@ const maxText = 120
 
 // Text returns the beginning of a user's text with the escapes of Go, so that it is valid UTF-8, and controls no terminal.
 func Text(text string) string {
-	cut := len(text) > maxText
-	quoted := strconv.Quote(text[:min(len(text), maxText)])
-	quoted = quoted[1 : len(quoted)-1]
-	if cut {
-		return quoted + "…"
+	if len(text) > maxText {
+		return Escape(text[:maxText]) + "…"
 	}
-	return quoted
+	return Escape(text)
 }
+
+// Escape is [Text] for the whole text.
+func Escape(text string) string {
+	quoted := strconv.Quote(text)
+	return quoted[1 : len(quoted)-1]
+}
+
+// Unescape is the inverse of [Escape].
+func Unescape(escaped string) (string, error) { return strconv.Unquote(`"` + escaped + `"`) }
 
 // Add adds the report of another member. Only one member of each group may have a scan.
 func (r *Report) Add(other *Report) {

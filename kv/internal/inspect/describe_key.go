@@ -45,7 +45,9 @@ func describeItem(k *census.Key, it keyspace.Item) {
 	}
 	k.Counted = true
 	if it.IsSealed() {
-		k.Disk = it.Spillable().Cold
+		blocks := it.Spillable()
+		k.Sealed = blocks.BlockBytes
+		k.Disk = blocks.Cold
 		k.Memory -= k.Disk
 		k.Length = int64(it.Count())
 		k.Backlog = k.Length

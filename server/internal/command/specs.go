@@ -83,4 +83,4 @@ var Shards = &kv.Spec{
 // Top is DISKV.TOP.
 var Top = &kv.Spec{Name: "diskv.top", Arity: -1, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.7.0",
 	Complexity: "O(N) where N is the number of clients",
-	Syntax:     "[KEYS]", Summary: "Returns the busiest programs and keys, and with KEYS the largest prefixes and queues, as JSON."}
+	Syntax:     "[KEYS | LIST db key]", Summary: "Returns the busiest programs and keys as JSON. KEYS adds the largest prefixes and queues, and LIST describes one list."}

@@ -3,8 +3,10 @@ package handlers
 import (
 	"encoding/json"
 	"net"
+	"strconv"
 	"strings"
 
+	"diskv/internal/state/census"
 	"diskv/internal/state/top"
 	"diskv/server/internal/command"
 	"diskv/server/internal/oncall"
@@ -12,8 +14,12 @@ import (
 
 var topHandlers = []handler{{command.Top, topReport}}
 
-// topReport implements DISKV.TOP [KEYS].
+// topReport implements DISKV.TOP [KEYS | LIST db key].
 func topReport(c *Client, args [][]byte) {
+	if len(args) == 4 && strings.EqualFold(string(args[1]), top.OneList) {
+		topList(c, args[2], args[3])
+		return
+	}
 	withKeys := len(args) == 2 && strings.EqualFold(string(args[1]), top.WithKeys)
 	if len(args) > 1 && !withKeys {
 		c.fail(errSyntax)
@@ -24,7 +30,30 @@ func topReport(c *Client, args [][]byte) {
 	c.session.UpdateRights()
 	r := c.member.OnCall.Report(c.session.May, withKeys)
 	r.Cut(mostRows)
-	text, err := json.Marshal(r)
+	c.replyJSON(r)
+}
+
+func topList(c *Client, database, key []byte) {
+	db, err := strconv.ParseUint(string(database), 10, 8)
+	if err != nil {
+		c.fail("ERR DB index is out of range")
+		return
+	}
+	c.session.UpdateRights()
+	if !oncall.Rights(c.session.May).MayScan(int(db)) {
+		c.fail("NOPERM DISKV.TOP LIST needs the permission +scan, and +select outside database 0")
+		return
+	}
+	l, err := c.member.OnCall.List(census.ID{DB: int(db), Name: string(key)})
+	if err != nil {
+		c.fail("ERR " + err.Error())
+		return
+	}
+	c.replyJSON(l)
+}
+
+func (c *Client) replyJSON(v any) {
+	text, err := json.Marshal(v)
 	if err != nil {
 		c.fail("ERR " + err.Error())
 		return

@@ -100,11 +100,26 @@ func TestAQueueShowsItsRecentGrowth(t *testing.T) {
 	require.Zero(t, *run(60, -100).Length, "an emptied queue has no key")
 
 	all[0].take(census.Key{Type: "list", Queue: true, Disk: 900, Changed: 1}, now)
-	require.Equal(t, []top.Queue{{Name: "jobs", Type: "list", Bytes: 900}}, all.rows())
+	require.Equal(t, []top.Queue{{Name: "jobs", Type: "list", Bytes: 900, Disk: 900}}, all.rows())
 	all.follow(nil, now)
 	require.Len(t, all, 1)
 	all.follow(nil, now.Add(queueMemory))
 	require.Empty(t, all)
+}
+
+func TestASealedListHasALengthAGrowthAndBytesOnDisk(t *testing.T) {
+	now := time.Unix(0, 0)
+	var all queues
+	all.follow([]census.ID{{Name: "jobs"}}, now)
+	for _, length := range []int64{100, 150} {
+		now = now.Add(time.Second)
+		all[0].take(census.Key{Type: "list", Queue: true, Counted: true, Backlog: length, Memory: 100, Disk: 900}, now)
+	}
+	require.Equal(t, []top.Queue{{Name: "jobs", Type: "list", Bytes: 1000, Disk: 900, Length: new(int64(150)), Growth: new(50.0)}}, all.rows())
+	require.EqualValues(t, 150, all.longest()["list"])
+	require.EqualValues(t, 900, all.onDisk()["list"])
+	all[0].take(census.Key{}, now)
+	require.Zero(t, all.onDisk()["list"])
 }
 
 func TestTheScannerWorksOnlyOnDemand(t *testing.T) {

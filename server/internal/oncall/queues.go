@@ -74,7 +74,7 @@ func (q *queue) take(k census.Key, now time.Time) {
 }
 
 func (q *queue) row() top.Queue {
-	row := top.Queue{DB: q.id.DB, Name: top.Text(q.id.Name), Type: q.last.Type, Bytes: q.last.Bytes()}
+	row := top.Queue{DB: q.id.DB, Name: top.Text(q.id.Name), Type: q.last.Type, Bytes: q.last.Bytes(), Disk: q.last.Disk}
 	if len(q.samples) == 0 {
 		return row
 	}
@@ -108,6 +108,17 @@ func (all *queues) longest() map[string]int64 {
 	for _, q := range *all {
 		if q.last.Queue {
 			byType[q.last.Type] = max(byType[q.last.Type], q.last.Backlog)
+		}
+	}
+	return byType
+}
+
+// onDisk returns the bytes on disk for each type.
+func (all *queues) onDisk() map[string]int64 {
+	byType := map[string]int64{"list": 0, "zset": 0, "stream": 0}
+	for _, q := range *all {
+		if q.last.Queue {
+			byType[q.last.Type] += q.last.Disk
 		}
 	}
 	return byType

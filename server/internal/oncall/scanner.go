@@ -24,6 +24,8 @@ const (
 	// answerWait is the time for which a reader waits for fresh samples. The loop may be in a long command.
 	answerWait  = 200 * time.Millisecond
 	largestKeys = 10
+	// longestListName bounds the only whole key in a report.
+	longestListName = 4 << 10
 )
 
 // scanner passes over all keys in short steps, and samples the lengths of the queues that it has found.
@@ -45,6 +47,7 @@ type view struct {
 	largest  []kv.KeySize
 	prefixes []top.Prefix
 	queues   []top.Queue
+	list     *top.List // the largest one; nil: none
 	lengths  Lengths
 }
 
@@ -56,6 +59,7 @@ func (v *view) describe(r *top.Report, now time.Time) {
 	}
 	r.Prefixes = append(r.Prefixes, v.prefixes...)
 	r.Queues = append(r.Queues, v.queues...)
+	r.LargestList = v.list
 }
 
 // look returns the newest view for a person.
@@ -174,6 +178,8 @@ type work struct {
 	steps     int   // of the last scan
 	result    view  // of the last scan
 	queues    queues
+	listID    *census.ID // of the largest list; nil: none
+	list      *top.List  // its last sample
 	listed    []census.Key
 	sampledAt time.Time
 }
@@ -205,6 +211,7 @@ func (w *work) end(now time.Time) {
 		})
 	}
 	w.queues.follow(found.Queues(), now)
+	w.listID = found.LargestList()
 	w.steps = w.scan.steps
 	w.scan = nil
 }
@@ -232,6 +239,10 @@ func (w *work) sample(store *kv.Store, listed []census.ID, now time.Time) {
 	for _, q := range w.queues {
 		q.take(store.DescribeKey(q.id.DB, []byte(q.id.Name)), now)
 	}
+	w.list = nil
+	if w.listID != nil && len(w.listID.Name) <= longestListName {
+		w.list = describeList(store, *w.listID)
+	}
 	earlier := w.listed
 	w.listed = nil
 	for i, id := range listed {
@@ -247,9 +258,11 @@ func (w *work) sample(store *kv.Store, listed []census.ID, now time.Time) {
 func (w *work) describe() *view {
 	v := w.result
 	v.queues = w.queues.rows()
+	v.list = w.list
 	v.lengths.Listed = slices.Clone(w.listed)
 	if !v.scanned.IsZero() {
 		v.lengths.Longest = w.queues.longest()
+		v.lengths.OnDisk = w.queues.onDisk()
 	}
 	if s := w.scan; s != nil {
 		v.progress = new(min(float64(s.search.Census.Keys)/float64(max(s.total, 1)), 1))

@@ -85,6 +85,9 @@ func hideDatabases(r *top.Report, may Rights) {
 	r.Prefixes = slices.DeleteFunc(r.Prefixes, func(p top.Prefix) bool { return hides(p.DB) })
 	r.Queues = slices.DeleteFunc(r.Queues, func(q top.Queue) bool { return hides(q.DB) })
 	r.HotKeys = slices.DeleteFunc(r.HotKeys, func(k top.HotKey) bool { return hides(k.DB) })
+	if r.LargestList != nil && hides(r.LargestList.DB) {
+		r.LargestList = nil
+	}
 	if anyHidden {
 		r.Needs = append(r.Needs, "+select")
 	}
@@ -99,6 +102,7 @@ func (w *Watcher) Largest() (keys []kv.KeySize, found time.Time) {
 // Lengths are the numbers for the metrics. They have no discovered name.
 type Lengths struct {
 	Longest map[string]int64 // the largest backlog of each type of queue; nil before the first scan has ended
+	OnDisk  map[string]int64 // the bytes on disk of the followed queues of each type; nil like Longest
 	Listed  []census.Key     // the keys of [ListSetting]
 }
 

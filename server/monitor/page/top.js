@@ -21,7 +21,8 @@ function scanTopics(c) {
     topic('Longest queues', scope + 'growth over 30 s', queues, [
       ['length', 'num tight', q => q.length === null ? 'on disk' : whole(q.length)], ['growth', 'num tight', q => signed(q.growth_per_second)],
       ['empty in', 'num tight wide', q => q.empty_in_seconds !== null ? age(q.empty_in_seconds) : q.growth_per_second > 0 ? 'never' : '–'],
-      ['size', 'num tight wide', q => bytes(q.bytes)], ['type', 'apart tight wide', q => q.type], ['queue', 'long apart', keyName],
+      ['size', 'num tight wide', q => bytes(q.bytes)], queues.some(q => q.disk_bytes) && ['on disk', 'num tight', q => bytes(q.disk_bytes)],
+      ['type', 'apart tight wide', q => q.type], ['queue', 'long apart', keyName],
     ], none('There is no list, sorted set or stream.')),
   ];
 }
