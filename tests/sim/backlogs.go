@@ -106,6 +106,11 @@ func (p *backlogPlan) drawWrite(key string) *backlogCommand {
 	return c
 }
 
+func (o *operation) isBacklogScript() bool { return o.backlog != nil && o.backlog.inScript }
+
+// rotatesBacklog reports whether the operation moves a job. A full group takes that, so that workers go on.
+func (o *operation) rotatesBacklog() bool { return o.backlog != nil && o.backlog.name == "LMOVE" }
+
 // executed notes the length of a backlog after the first execution of a write.
 func (p *backlogPlan) executed(op *operation) {
 	switch c := op.backlog; {
@@ -130,9 +135,12 @@ func (c *backlogCommand) args(key string) []string {
 	case "LRANGE":
 		args = append(args, strconv.Itoa(c.first), strconv.Itoa(c.first+c.count-1))
 	}
-	if !c.inScript {
-		return args
-	}
+	return args
+}
+
+// scriptArgs returns the call of a script that runs the command.
+func (c *backlogCommand) scriptArgs(key string) []string {
+	args := c.args(key)
 	if c.hidden {
 		key = "{" + key + "}other"
 	}

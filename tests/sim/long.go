@@ -77,7 +77,7 @@ func (o *operation) canBeLong() bool {
 
 // scripted reports whether the operation runs a script.
 func (o *operation) scripted() bool {
-	return o.work > 0 || o.tried || o.bag == bag.ScriptedHash || o.merges || o.backlog != nil && o.backlog.inScript
+	return o.work > 0 || o.tried || o.bag == bag.ScriptedHash || o.merges || o.isBacklogScript()
 }
 
 const (

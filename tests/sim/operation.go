@@ -118,6 +118,9 @@ func (o *operation) args(phase int) []string {
 	if o.tried {
 		return o.triedArgs(o.shortArgs(phase))
 	}
+	if o.isBacklogScript() {
+		return o.backlog.scriptArgs(o.key)
+	}
 	if o.work > 0 {
 		return o.longArgs(o.shortArgs(phase))
 	}
@@ -196,6 +199,9 @@ func (o *operation) String() string {
 	s := fmt.Sprint(o.shortArgs(o.phase))
 	if o.work > 0 {
 		s += fmt.Sprintf(" with %d units of work", o.work)
+	}
+	if o.isBacklogScript() {
+		s += " in a script"
 	}
 	if o.once {
 		s += fmt.Sprintf(" as operation %d of session %v", o.seq, o.session)

@@ -69,7 +69,7 @@ func (m *machine) checkMemory(op *operation, command []byte) {
 	if op.altersIndex() || op.pushesNothing() {
 		return // its script may run in a full group
 	}
-	if p.Grows && !op.refunds() && !m.hasRenewed(op, overhead) && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
+	if p.Grows && !op.refunds() && !op.rotatesBacklog() && !m.hasRenewed(op, overhead) && m.Memory() > limit+int64(len(command))+overhead+indexCharge(op) {
 		m.node.w.fail("%v is executed with %d bytes in use and a limit of %d", op, m.Memory(), m.limit)
 	}
 }
