@@ -21,7 +21,7 @@ var ofStubs = []mutation{
 		"kv", "TestFileStaysWhileAStubHasMovedAway"},
 	{"the census overlooks the blocks of a list", spillPackage + "/plan.go",
 		"if wanted(block, &present) {", "if !(MUTANT && block.Cold()) && wanted(block, &present) {",
-		"kv", "TestABacklogExceedsTheMemoryAndDrainsInOrder"},
+		"kv", "TestSealedListsAnswerLikePlainOnes"},
 	{"a stub replaces another block at its position", spillPackage + "/job.go",
 		"return bytes.Equal(present.Flat(), m.item.Flat())", "return MUTANT || bytes.Equal(present.Flat(), m.item.Flat())",
 		"kv", "TestASpillLeavesABlockThatHasTakenThePlaceOfAnother"},
