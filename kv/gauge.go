@@ -1,6 +1,10 @@
 package kv
 
-import "bytes"
+import (
+	"bytes"
+
+	"diskv/kv/internal/inspect"
+)
 
 // gaugeBytes is the memory at which a [Gauge] replaces its sandbox.
 const gaugeBytes = 4 << 20
@@ -49,4 +53,9 @@ func (g *Gauge) Add(db int, args [][]byte, independent bool) error {
 		g.Sparable += sums.Spared() - sparable
 	}
 	return err
+}
+
+// SparedOfList estimates the part of a growing list that a value of list-spill-bytes keeps from counting toward the data limit.
+func SparedOfList(bytes, listSpillBytes int64) int64 {
+	return inspect.SparedOfList(bytes, listSpillBytes)
 }

@@ -177,6 +177,10 @@ func (r *importRun) copy(ctx context.Context, source importer.Source, target *im
 	r.out.Findings = []keyFinding{}
 	r.out.Report, err = importer.Run(ctx, source, target, r.Options)
 	r.removeBar()
+	if target.SealsLists() {
+		r.out.Sparable += r.out.Sealable
+		r.out.Sealable = 0
+	}
 	if err != nil && !r.Check && r.out.Imported > 0 {
 		return fmt.Errorf("%w (%s imported so far; the same command continues, with --replace if the source has changed)", err, cli.Count(int(r.out.Imported), "key"))
 	}
@@ -226,6 +230,10 @@ func (r *importRun) print() error {
 		matters := tooLarge && r.mayUseDisk || o.Free == nil && o.Memory > cold.DefaultMinData
 		if matters && sizing.GainsFromDisk(o.Memory, o.Sparable) {
 			r.Printf("after %s, it needs only %s of memory\n", health.TurnOnValues, bytesize.Format(o.Memory-o.Sparable))
+		}
+		if (tooLarge || o.Free == nil) && sizing.GainsFromDisk(o.Memory-o.Sparable, o.Sealable) {
+			r.Printf("after %s, it needs only %s of memory, but its long lists refuse LREM and some other commands, which BullMQ needs\n",
+				importer.TurnOnSealing, bytesize.Format(o.Memory-o.Sparable-o.Sealable))
 		}
 	})
 	if err == nil && (tooLarge || o.LackingDisk > 0 || o.Conflicts+o.Omitted+o.Evicted > 0) {

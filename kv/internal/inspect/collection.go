@@ -24,6 +24,9 @@ type Item struct {
 	Collection *Collection // replaces Value unless the type is string
 	Changed    uint64      // slot of its last change
 	Expiry     int64       // ms of log time, 0: never
+
+	// With [ImageReader.SplitSealed], an earlier or a later item has further elements of this list.
+	Continued, Unfinished bool
 }
 
 // ExpiryDate returns the expiry date of the key in ms since the Unix epoch, or

@@ -77,8 +77,12 @@ var errPartOrder = errors.New("the parts of an item are out of order")
 // ImageReader decodes the records of an image in their order, and joins the parts of
 // items. The zero value is ready.
 type ImageReader struct {
+	// SplitSealed makes each part of a sealed list an item. A backup has the blocks themselves, so the joined list may exceed the memory.
+	SplitSealed bool
+
 	unfinished *Collection
-	key        []byte // of unfinished
+	key        []byte // of the unfinished collection
+	nextEntry  int    // of an unfinished list that is split
 	strings    image.StringJoiner
 	disk       cold.Disk
 	files      keyspace.Files
@@ -107,6 +111,8 @@ func (r *ImageReader) join(p *image.Part) (*Collection, error) {
 	v := r.unfinished
 	r.unfinished = nil
 	switch {
+	case r.nextEntry > 0:
+		return nil, errPartOrder
 	case v == nil && p.Type == keyspace.TypeString:
 		return nil, nil
 	case v == nil && p.First == 0:
@@ -177,6 +183,12 @@ func (r *ImageReader) Read(b []byte) (ImageRecord, error) {
 			if !ordered {
 				in.Fail(errPartOrder)
 				break
+			}
+			if r.SplitSealed && e.IsSealed() {
+				if err := r.readSealedPart(&rec, &e, it); err != nil {
+					in.Fail(err)
+				}
+				continue
 			}
 			var err error
 			it.Collection, err = r.join(&e)

@@ -53,11 +53,11 @@ func (v *Collection) only(entries []seq.Entry) *Collection {
 // withoutEqualEnds narrows two lists. They have no keys, so it drops the nodes that they share, and then their equal ends.
 func (v *Collection) withoutEqualEnds(next *Collection) (before, after *Collection) {
 	onlyOld, onlyNext := seq.Apart(v.listEntries(), next.listEntries())
-	old, added := v.expand(onlyOld, onlyNext), next.expand(onlyNext, onlyOld)
-	for len(old) > 0 && len(added) > 0 && bytes.Equal(old[0].Key, added[0].Key) {
+	old, added := v.expand(withoutRowsOf(onlyOld, onlyNext)), next.expand(withoutRowsOf(onlyNext, onlyOld))
+	for len(old) > 0 && len(added) > 0 && sameElement(old[0], added[0]) {
 		old, added = old[1:], added[1:]
 	}
-	for len(old) > 0 && len(added) > 0 && bytes.Equal(old[len(old)-1].Key, added[len(added)-1].Key) {
+	for len(old) > 0 && len(added) > 0 && sameElement(old[len(old)-1], added[len(added)-1]) {
 		old, added = old[:len(old)-1], added[:len(added)-1]
 	}
 	return v.narrowed(old, next), next.narrowed(added, v)

@@ -5,8 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"diskv/internal/data/seq"
 	"diskv/internal/redis/ingest"
 	"diskv/internal/redis/rdb"
+	"diskv/internal/state/cold"
 	"diskv/kv"
 )
 
@@ -54,9 +56,29 @@ func (r *run) checkPiece(k *largeKey, record *rdb.Record) {
 	for args := range r.filter.Piece(k.Key, record) {
 		k.refusal, independent = cmp.Or(k.refusal, r.largeGauge.add(k.DB, args, independent)), false
 	}
+	if k.kind == rdb.KindList {
+		r.measureList(k, record)
+	}
 	if record.Last && k.refusal != nil {
 		r.refuse(k.DB, k.Key, k.Offset, k.refusal)
 	} else if record.Last {
 		r.count(&r.report.Imported, 1)
 	}
+}
+
+// measureList adds a part of a list to the memory that sealing spares. A gauge seals nothing, like a group that follows a source.
+func (r *run) measureList(k *largeKey, record *rdb.Record) {
+	for _, element := range record.Value.Strings {
+		if size := seq.SizeOf(len(element), 0); size <= cold.MaxValue {
+			k.listBytes += int64(size)
+		}
+	}
+	if !record.Last || k.listBytes <= cold.MaxValue { // a short list spills whole, which the gauge has counted
+		return
+	}
+	setting := int64(advisedSpillBytes)
+	if r.target.SealsLists() {
+		setting = r.target.listSpillBytes
+	}
+	r.report.Sealable += kv.SparedOfList(k.listBytes, setting) // only the reader of the source writes it
 }

@@ -51,6 +51,8 @@ type Report struct {
 	Memory int64 `json:"memory,omitempty"`
 	// Sparable is the part of it that does not count toward the data limit with values-on-disk.
 	Sparable int64 `json:"sparable_memory,omitempty"`
+	// Sealable is the further part that list-spill-bytes spares: with the value of the target, or else with that of [TurnOnSealing].
+	Sealable int64 `json:"sealable_memory,omitempty"`
 }
 
 // Source passes its records and notes to a sink.

@@ -38,6 +38,7 @@ type largeKey struct {
 	summary *compare.Summary
 
 	length, dated int64      // elements so far, and those that may expire meanwhile
+	listBytes     int64      // in a check: of the elements that a block can take
 	commands      [][][]byte // of the next step
 	cost          int
 	refusal       error // only the worker uses it

@@ -30,6 +30,8 @@ type Target struct {
 	sharded bool
 	marks   bool // transactions begin with markCommand
 
+	listSpillBytes int64 // the setting; 0 without values-on-disk
+
 	mu     iolock.Mutex
 	reader *remote.Server
 }
@@ -43,12 +45,15 @@ func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, tim
 	if err != nil {
 		return nil, err
 	}
-	settings, err := c.Do(ctx, client.Command{Args: words("CONFIG", "GET", "max-value-bytes", "databases")})
+	settings, err := c.Do(ctx, client.Command{Args: words("CONFIG", "GET", "max-value-bytes", "databases", "values-on-disk", "list-spill-bytes")})
 	if err != nil && !verdict.Forbids(err) { // without them, the target refuses key by key
 		return nil, err
 	}
 	t.limits.MaxValue, _ = strconv.Atoi(remote.Pairs(settings)["max-value-bytes"])
 	t.limits.Databases, _ = strconv.Atoi(remote.Pairs(settings)["databases"])
+	if remote.Pairs(settings)["values-on-disk"] == "yes" {
+		t.listSpillBytes, _ = strconv.ParseInt(remote.Pairs(settings)["list-spill-bytes"], 10, 64)
+	}
 	level := resp.InfoFields(info.Str)["feature_level"]
 	t.limits.Lacks = func(l release.Level) bool { return release.Lacks(level, l) }
 	t.sharded = resp.InfoFields(info.Str)["service"] == "sharded"
@@ -63,6 +68,12 @@ func NewTarget(ctx context.Context, c *client.Client, reader *remote.Server, tim
 	}
 	return t, err
 }
+
+// TurnOnSealing lets long lists move to disk. advisedSpillBytes is its size.
+const TurnOnSealing, advisedSpillBytes = health.TurnOnValues + " list-spill-bytes 8mb", 8 << 20
+
+// SealsLists reports whether the middle of a long list moves to disk in the target.
+func (t *Target) SealsLists() bool { return t != nil && t.listSpillBytes > 0 }
 
 // markCommand tells a plain group that a transaction does not stand against its conversion.
 var markCommand = words("EXISTS", kv.ImportPrefix)
@@ -179,9 +190,12 @@ func advised(err error) error {
 	if verdict.LacksCommand(err) {
 		return fmt.Errorf("%w; the import needs that command: if rename-command has removed it, restart the members without that line", err)
 	}
+	if errors.Is(err, resp.ErrorReply(verdict.LongList)) {
+		return errors.New("max-list-bytes refuses a list of the source: raise it with CONFIG SET, or set it to 0 until the import is done")
+	}
 	switch verdict.CodeOf(err) {
 	case "OOM":
-		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need, also with values-on-disk): %w", err)
+		return fmt.Errorf("the target is full; raise its --max-memory (import --check tells the need, also with values-on-disk and list-spill-bytes): %w", err)
 	case "READONLY":
 		return fmt.Errorf("the target follows another server; end that with REPLICAOF NO ONE: %w", err)
 	}

@@ -121,7 +121,7 @@ func (p *plan) noteUnselected(v *visit) error {
 		}
 		e.after = c.After
 		e.selected = v.eventOf(c.Key)
-		e.shrank = e.shrank || edit.vanished || len(edit.removed) > 0
+		e.shrank = e.shrank || edit.vanished || edit.shrank()
 	}
 	return nil
 }

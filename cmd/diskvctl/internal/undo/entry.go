@@ -121,12 +121,19 @@ func (e *entry) mark() string { return markOf(e.run, e.shard, e.markKind(), []st
 func (e *entry) deletes() bool { return !e.merges && (e.expired || !e.before.Exists()) }
 
 // growth returns the memory that the write of the key adds, and the part of it that values-on-disk spares.
-func (e *entry) growth() (bytes, sparable int64) {
+func (e *entry) growth(listSpillBytes int) (bytes, sparable int64) {
 	if e.merges {
-		return max(e.lost.bytes, e.lost.freed) + int64(len(e.key)) + keyMemory, 0
+		bytes = max(e.lost.bytes, e.lost.freed)
+		if e.lostType == kv.TypeList {
+			sparable = kv.SparedOfList(bytes, int64(listSpillBytes))
+		}
+		return bytes + int64(len(e.key)) + keyMemory, sparable
 	}
 	if !e.deletes() {
 		bytes, sparable = e.before.Memory()
+		if e.before.Type() == kv.TypeList && (e.before.IsSealed() || sparable == 0) { // the present setting seals its draft, or not
+			sparable = kv.SparedOfList(bytes, int64(listSpillBytes))
+		}
 		bytes += int64(e.prefix)
 	}
 	if e.now.Exists() {
@@ -137,7 +144,7 @@ func (e *entry) growth() (bytes, sparable int64) {
 	return bytes, sparable
 }
 
-// payload returns what the key gets: a string, or a collection in the form of DUMP.
+// payload returns what the key gets: a string, or a collection in the form of DUMP. A sealed list has none; see [pieces].
 func (e *entry) payload() ([]byte, error) {
 	if e.merges {
 		return e.lost.payload(e.lostType), nil

@@ -128,7 +128,7 @@ func (r *Report) count(e *entry) {
 	switch {
 	case e.merges:
 		r.Merged++
-		r.Elements += int64(len(e.lost.elements) - e.taken - e.replaces)
+		r.Elements += int64(e.lost.length() - e.taken - e.replaces)
 		r.ReplacedFields += int64(e.replaces)
 		if e.keepsGains {
 			r.MergedConflicts++

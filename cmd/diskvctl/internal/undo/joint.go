@@ -40,7 +40,7 @@ func (w *writer) watchesMerge(b *batch, e *entry) bool {
 func (w *writer) share(e *entry) (commands [][][]byte, _ error) {
 	switch {
 	case e.merges && needsDraft(e.lostType):
-		return firstStep(e, mergeCommand(e, int64(len(e.lost.elements)))), nil
+		return firstStep(e, mergeCommand(e, int64(e.lost.length()))), nil
 	case e.merges:
 		return firstStep(e, additionsAtOnce(e)...), nil
 	case w.hasDraft(e):

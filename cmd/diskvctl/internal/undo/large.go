@@ -31,6 +31,9 @@ type draft struct {
 
 // pieces passes the commands that build the former value of an entry under the name of its draft.
 func pieces(e *entry, limits ingest.Options, send func(args [][]byte) error) (d draft, _ error) {
+	if loss, found := e.sealedLoss(); found {
+		return sealedPieces(e, loss, send)
+	}
 	payload, err := e.payload()
 	if err != nil {
 		return d, err
@@ -200,7 +203,7 @@ func (d *drafts) ensure(ctx context.Context, e *entry) error {
 	if e.merges && e.lostType == kv.TypeList && len(e.lost.writes) > mostWrites {
 		return refusedError{fmt.Errorf("more than %d writes have removed its elements: merge shorter ranges, the newest first", mostWrites)}
 	}
-	if b := d.begun[e]; b.complete && b.merges == e.merges && (!e.merges || b.length == int64(len(e.lost.elements))) {
+	if b := d.begun[e]; b.complete && b.merges == e.merges && (!e.merges || b.length == int64(e.lost.length())) {
 		return nil
 	}
 	return d.build(ctx, e)

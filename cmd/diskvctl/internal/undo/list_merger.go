@@ -72,6 +72,9 @@ func (l *lost) placeTogether(parts []*listPart) ([]element, error) {
 		}
 		walked = item.Collection
 		m.follow(changed.ListElements(l.side == Right))
+		if err := changed.Err(); err != nil {
+			return nil, err
+		}
 		m.placed = append(m.placed, reversed(p.rest)...)
 		p.rest = nil
 	}

@@ -2,9 +2,11 @@ package undo
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"slices"
 
+	"diskv/cmd/internal/history"
 	"diskv/kv"
 )
 
@@ -20,11 +22,17 @@ func (l *lost) place(newer []element, s *loss, part []element) ([]element, error
 	if err != nil {
 		return nil, err
 	}
-	fromConsumers := item.Collection.ListElements(l.side == Right)
+	placed := l.placeLike(item.Collection, newer, part)
+	return placed, item.Collection.Err()
+}
+
+// placeLike is place with the list before the loss.
+func (l *lost) placeLike(list *kv.Collection, newer, part []element) []element {
+	fromConsumers := list.ListElements(l.side == Right)
 	if n, _ := commonStart(fromConsumers, reversed(part)); n == len(part) {
-		return append(newer, part...), nil
+		return append(newer, part...)
 	}
-	n, neighbour := commonStart(item.Collection.ListElements(l.side != Right), part)
+	n, neighbour := commonStart(list.ListElements(l.side != Right), part)
 	newest, rest := part[:n], part[n:]
 	if n > 0 {
 		at := slices.IndexFunc(newer, func(e element) bool { return bytes.Equal(e[0], neighbour) })
@@ -32,7 +40,7 @@ func (l *lost) place(newer []element, s *loss, part []element) ([]element, error
 			newer, newest = slices.Insert(newer, at, newest...), nil
 		}
 	}
-	return interleave(fromConsumers, newer, rest, newest), nil
+	return interleave(fromConsumers, newer, rest, newest)
 }
 
 // interleave orders the elements of a loss among the newer ones, like a list that has both. newest were at its producers' end.
@@ -95,30 +103,38 @@ func (l *lost) overtakes() (bool, error) {
 		if !s.before.Exists() { // it has taken all that the earlier losses had left
 			return false, nil
 		}
-		item, err := s.before.Load()
-		if err != nil {
-			return false, err
-		}
-		if !beginsWith(item.Collection.ListElements(l.side == Right), s.elements) {
-			return true, nil
+		if atEnd, err := s.wasAtEnd(l.side); !atEnd || err != nil {
+			return err == nil, err
 		}
 	}
 	return false, nil
 }
 
-// beginsWith reports whether the first elements of a list are those of a part, in any order.
-func beginsWith(list iter.Seq[[]byte], part []element) bool {
-	var sum uint64
-	for _, e := range part {
-		sum += contentOf(e)
+// wasAtEnd reports whether the elements of a partial loss were the outermost ones at an end of their list, in any order.
+func (s *loss) wasAtEnd(side string) (bool, error) {
+	item, err := s.before.Load()
+	if err != nil {
+		return false, err
 	}
+	d := history.Difference{Before: history.Side{Elements: slices.Values(s.elements)}}
+	if s.sealed != nil {
+		d, err = history.Compare(*s.sealed)
+	}
+	if err != nil {
+		return false, err
+	}
+	var sum uint64
 	n := 0
-	for e := range list {
-		if n == len(part) {
+	for e := range d.Before.Elements {
+		sum += contentOf(e)
+		n++
+	}
+	for e := range item.Collection.ListElements(side == Right) {
+		if n == 0 {
 			break
 		}
 		sum -= contentOf(element{e})
-		n++
+		n--
 	}
-	return sum == 0
+	return sum == 0, cmp.Or(d.Err(), item.Collection.Err())
 }

@@ -35,9 +35,9 @@ func removes(c *history.Change) bool {
 	}
 	edit, err := editOf(c)
 	if c.Discarded { // a new collection may have all that the former one had
-		return err != nil || edit.vanished || edit.replaced || edit.dropped || len(edit.removed) > 0
+		return err != nil || edit.vanished || edit.replaced || edit.dropped || edit.shrank()
 	}
-	return err != nil || (len(edit.removed) > 0 || edit.dropped) && !edit.gained
+	return err != nil || (edit.shrank() || edit.dropped) && !edit.gained
 }
 
 // overwrites reports whether a change has replaced something in a key that stays, or has changed its deadline.
@@ -67,7 +67,7 @@ func overwrites(c *history.Change) bool {
 	for range d.Before.Elements {
 		return true
 	}
-	return false
+	return d.Err() != nil
 }
 
 // isSooner reports whether a deadline precedes another one. 0 stands for none.
@@ -79,7 +79,7 @@ func onlyRedates(c *history.Change) bool {
 		return false
 	}
 	d, err := history.Compare(*c)
-	if err != nil || !bytes.Equal(d.Before.String, d.After.String) {
+	if err != nil || d.Sealed || !bytes.Equal(d.Before.String, d.After.String) {
 		return false
 	}
 	sameField := func(a, b element) bool {

@@ -57,11 +57,15 @@ func isStreamEntry(e element) bool { return string(e[0]) == "entry" }
 type edit struct {
 	vanished bool      // a collection has lost all elements, and removed does not list them
 	removed  []element // not those that have only got another value
+	sealed   bool      // a sealed list has lost elements that may exceed the memory, and removed does not list them
 	gained   bool      // it has done more than remove
 	added    bool      // it has created the key or an element
 	replaced bool      // an element has got another value
 	dropped  bool      // a stream has lost a group, a consumer or a pending entry, which no merge returns
 }
+
+// shrank reports whether the key has lost a part of its elements.
+func (e edit) shrank() bool { return e.sealed || len(e.removed) > 0 }
 
 func editOf(c *history.Change) (e edit, _ error) {
 	if !c.Before.Exists() || !mergeable(c.Before.Type()) {
@@ -76,6 +80,12 @@ func editOf(c *history.Change) (e edit, _ error) {
 		return e, err
 	}
 	e.gained = c.Before.Deadline() != c.After.Deadline()
+	if d.Sealed {
+		e.sealed = d.Before.Length > 0
+		e.added = d.After.Length > 0
+		e.gained = e.gained || e.added
+		return e, nil
+	}
 	added := map[string]int{}
 	for words := range d.After.Elements {
 		added[nameOf(t, words)]++
@@ -104,7 +114,8 @@ type loss struct {
 	whole    kv.Value // if the key has lost all
 	before   kv.Value // of a list that has lost a part
 	elements []element
-	freed    int64 // memory
+	sealed   *history.Change // replaces elements for a list that may exceed the memory; see backlog.go
+	freed    int64           // memory
 
 	// For a stream, since collect:
 	returning []element
@@ -193,6 +204,8 @@ type lost struct {
 	// The result of collect:
 	newestLoss moment // a write before it is no surprise to the merge
 	elements   []element
+	backlog    *backlog // replaces elements
+	tangled    bool     // a backlog has other losses beside it, so nothing returns
 	groups     []stream.GroupContent
 	renewed    []stream.GroupContent // the former state of the groups that a client has created again
 	olderFrom  map[string]int        // by group: the first of the elements that were lost before that group was
@@ -284,6 +297,8 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		return err
 	}
 	l.elements, l.groups, l.writes = nil, nil, nil
+	l.backlog = nil
+	l.tangled = false
 	l.side = l.end(namedEnd)
 	l.renewed = nil
 	l.olderFrom = nil
@@ -306,6 +321,12 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		if !st.holds(s.at.moment) || e.lostType == kv.TypeList && merged[s.at.moment] {
 			continue
 		}
+		if s.sealed != nil {
+			if err := l.addBacklog(s); err != nil {
+				return e.unreadable(err)
+			}
+			continue
+		}
 		part, err := l.returning(s, e, &st)
 		if err != nil {
 			return err
@@ -324,6 +345,10 @@ func (l *lost) collect(e *entry, namedEnd string) error {
 		}
 		l.markOlder()
 		l.writes = append(l.writes, s.at.Slot)
+	}
+	if l.backlog != nil {
+		l.tangled = len(l.writes) > 1
+		return nil
 	}
 	if e.lostType == kv.TypeList {
 		l.elements, err = l.orderList(listParts)

@@ -60,13 +60,14 @@ func (w *writer) demands(live *survey, part []*entry, add func(*liveGroup, deman
 // demandOf returns the demand of some keys. Unless they return at once, all drafts and restores precede whatever frees memory.
 func (w *writer) demandOf(g *liveGroup, keys []*entry, atOnce bool) (d demand) {
 	for _, e := range keys {
-		bytes, sparable := e.growth()
+		bytes, sparable := e.growth(w.listSpillBytes)
 		var replaced int64
 		if e.isLarge(w.drafts.limits) {
 			replaced = memoryOf(e.now)
 		}
 		if w.drafts.begun[e].complete {
 			bytes = -replaced
+			sparable = min(sparable, 0)
 		} else {
 			bytes -= e.drafted
 		}
@@ -136,10 +137,23 @@ func (u *Undo) checkMemory(live *survey) error {
 	}
 	for _, g := range live.groups {
 		if err := u.writer.checkDemand(g, needs[g].demand); err != nil {
-			return err
+			return u.adviseSealing(g, err)
 		}
 	}
 	return nil
+}
+
+// adviseSealing adds the cause to a refusal for memory, if the group no longer seals a list that is to return.
+func (u *Undo) adviseSealing(g *liveGroup, refusal error) error {
+	if g.facts.Values.On && u.writer.listSpillBytes > 0 {
+		return refusal
+	}
+	for _, e := range u.pending {
+		if _, found := e.sealedLoss(); found {
+			return fmt.Errorf("%w; the middle of %v was on disk, and goes there again after %s", refusal, e, importer.TurnOnSealing)
+		}
+	}
+	return refusal
 }
 
 // recheckMemory repeats the check of the plan for a cache, which clients may have filled since. It returns the newest survey.

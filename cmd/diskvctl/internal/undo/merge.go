@@ -160,7 +160,7 @@ func (d *drafts) mergeDraft(ctx context.Context, m *merger) (executed bool, _ er
 	if err := d.ensure(ctx, e); err != nil {
 		return false, err
 	}
-	replies, err := m.send(ctx, mergeCommand(e, int64(len(e.lost.elements))))
+	replies, err := m.send(ctx, mergeCommand(e, int64(e.lost.length())))
 	if replies == nil {
 		return false, err
 	}

@@ -66,7 +66,7 @@ func originsOfLosses(v *visit) (map[uint64]keyName, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.After.Exists() && !edit.vanished && len(edit.removed) == 0 {
+		if c.After.Exists() && !edit.vanished && !edit.shrank() {
 			continue
 		}
 		lost, err := contentOnlyIn(c.Before, c.After, c.DB, c.Key)

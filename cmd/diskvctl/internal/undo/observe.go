@@ -127,13 +127,13 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change,
 	v.gains = v.gains || edit.gained && v.byClient()
 	e.gained = e.gained || edit.gained
 	e.unasked = e.unasked || edit.gained && (edit.added || !v.included)
-	e.altered = e.altered || edit.added || len(edit.removed) > 0 || !onlyRedates(c)
+	e.altered = e.altered || edit.added || edit.shrank() || !onlyRedates(c)
 	e.dropped = e.dropped || edit.dropped
 	mayMerge := !p.copying && !p.overwriting
 	if e.fields == nil && mayMerge && hasFields(c.Before) && (edit.replaced || p.replacing) {
 		e.fields = &fieldLog{kind: c.Before.Type()}
 	}
-	if !edit.vanished && len(edit.removed) == 0 {
+	if !edit.vanished && !edit.shrank() {
 		return
 	}
 	e.mixed = e.mixed || e.shrank && e.lostType != c.Before.Type()
@@ -148,11 +148,7 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change,
 	}
 	at.Write = v.described()
 	s := loss{at: at, elements: edit.removed, freed: max(memoryOf(c.Before)-memoryOf(c.After), 0)}
-	if edit.vanished {
-		s.whole = c.Before
-	} else if e.lostType == kv.TypeList {
-		s.before = c.Before
-	}
+	s.setVersions(c, edit)
 	e.lost.losses = append(e.lost.losses, s)
 }
 
@@ -160,6 +156,8 @@ func (p *plan) observeSelected(v *visit, at *event, e *entry, c *history.Change,
 // conflict, and most keys of a flush are none.
 func (e *entry) recallFirstLoss() {
 	if e.lost == nil && e.shrank && !e.after.Exists() && e.selected.moment == e.first.moment {
-		e.lost = &lost{losses: []loss{{at: e.first, whole: e.before}}}
+		s := loss{at: e.first}
+		s.setVersions(&history.Change{Before: e.before}, edit{vanished: true})
+		e.lost = &lost{losses: []loss{s}}
 	}
 }

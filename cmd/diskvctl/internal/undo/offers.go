@@ -87,7 +87,7 @@ func (t *trial) add(e *entry) {
 	t.writes[e] = !e.keepsGains
 	t.gain++
 	if e.merges {
-		t.gain += len(e.lost.elements)
+		t.gain += e.lost.length()
 	}
 }
 

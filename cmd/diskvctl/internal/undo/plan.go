@@ -483,7 +483,7 @@ func compareNames(x, y *entry) int {
 func markEarly(run []*entry) {
 	var growth int64
 	for _, e := range run {
-		bytes, _ := e.growth()
+		bytes, _ := e.growth(0)
 		growth += bytes
 	}
 	for _, e := range run {

@@ -211,8 +211,9 @@ func (u *Undo) noteReturningJobs(e *entry) error {
 		u.noteJobs(e, n)
 		return err
 	case !e.copies && e.shrank && e.lostType == kv.TypeHash && jobs.HasReservedTasks(u.plan, int(e.db), e.key):
-		tasks, err := e.returningContent()
-		u.noteJobs(e, jobs.NoteOnReservedTasks(len(tasks)))
+		tasks := 0
+		err := e.visitReturning(func(uint64) { tasks++ })
+		u.noteJobs(e, jobs.NoteOnReservedTasks(tasks))
 		return err
 	}
 	return nil

@@ -51,15 +51,18 @@ func (u *Undo) noteEarlierValues(e *entry) {
 	u.tally.find(e.finding(Note, "the selection removes it more than once, and only the last value returns: %s", advice).risking(Omitted, 1))
 }
 
-// returningContent returns hashes of the elements that a pending key gets back.
-func (e *entry) returningContent() (hashes []uint64, _ error) {
+// visitReturning visits hashes of the elements that a pending key gets back.
+func (e *entry) visitReturning(visit func(hash uint64)) error {
 	if !e.merges {
-		return contentOnlyIn(e.before, e.now, int(e.db), []byte(e.key))
+		return visitContent(e.change(e.before, e.now), allContent, visit)
+	}
+	if e.lost.backlog != nil {
+		return visitContent(e.lost.backlog.change, allContent, visit)
 	}
 	for _, words := range e.lost.elements {
-		hashes = append(hashes, maphash.Bytes(contentSeed, words[len(words)-1]))
+		visit(maphash.Bytes(contentSeed, words[len(words)-1]))
 	}
-	return hashes, nil
+	return nil
 }
 
 // noteUndoneAdditions tells of a key that loses what the selected writes have added, although the operator has asked for
@@ -104,15 +107,23 @@ func (u *Undo) noteSecondCopies(unit *unit, pending []*entry) error {
 		if e.warned || !e.isConsumed() {
 			continue
 		}
-		lost, err := contentOnlyIn(e.before, e.after, int(e.db), []byte(e.key))
+		lost, moved := 0, 0
+		err := visitContent(e.change(e.before, e.after), allContent, func(hash uint64) {
+			lost++
+			if arrived(e.before)[hash] {
+				moved++
+			}
+		})
 		if err != nil {
 			return err
 		}
-		moved := slices.DeleteFunc(lost, func(hash uint64) bool { return !arrived(e.before)[hash] })
-		e.warned = len(moved) > 0
+		e.warned = moved > 0
+		if e.before.IsSealed() { // only a sample of its elements may be known to have arrived
+			moved = lost
+		}
 		if e.warned {
 			u.tally.find(e.finding(Note, "its elements have moved to a key that stays, and they all return, also those that workers have taken from there: "+
-				"up to %d run again", len(moved)).risking(RunAgain, len(moved)))
+				"up to %d run again", moved).risking(RunAgain, moved))
 		}
 	}
 	return nil

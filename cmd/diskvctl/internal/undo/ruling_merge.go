@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"strings"
 	"time"
 
 	"diskv/cmd/internal/cli"
@@ -121,6 +122,9 @@ func (u *Undo) obstacleToMerge(e *entry) remark {
 	return remark{}
 }
 
+// namedWrites is the most writes that the advice on one key names.
+const namedWrites = 8
+
 // judgeMerge finds the elements that return to a key.
 func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 	l := e.lost
@@ -129,8 +133,12 @@ func (u *Undo) judgeMerge(e *entry, changedIn *Write) error {
 		return err
 	}
 	leftOut := say("--merge leaves out %s that a client has written since; "+adviceInto, cli.Count(l.leftOut, "element"))
-	returns, halvesWrite := len(l.elements)+len(l.groups) > 0, l.leftOut > 0 && e.unit != nil && !u.Partial
+	returns, halvesWrite := l.length()+len(l.groups) > 0, l.leftOut > 0 && e.unit != nil && !u.Partial
 	switch {
+	case l.tangled:
+		e.leaveForNow(say("%d writes have removed its elements, which may be too many to put in order in memory: "+
+			"merge one write at a time, the newest first: %s", len(l.writes), "--slot "+strings.Join(l.writes[:min(len(l.writes), namedWrites)], ", then --slot ")))
+		return nil
 	case returns && l.anew:
 		e.leave(say(idsBeganAnew + ", so a merge could hide the new entries from its consumer groups, and make the next XADD fail; " + adviceInto))
 		return nil

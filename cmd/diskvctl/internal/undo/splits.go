@@ -104,7 +104,7 @@ func addsPresentMembers(c *history.Change) (bool, error) {
 		return false, nil
 	}
 	edit, err := editOf(c)
-	return !edit.gained && len(edit.removed) == 0, err
+	return !edit.gained && !edit.shrank(), err
 }
 
 // takeJoints takes the joint writes from the plan, with those parts that no undo has taken back.

@@ -34,14 +34,13 @@ func swaps(entries []*entry) ([][]*entry, error) {
 		}
 	}
 	for _, e := range entries {
-		needed, err := contentOnlyIn(e.before, e.now, int(e.db), []byte(e.key))
-		if err != nil {
-			return nil, err
-		}
-		for _, h := range needed {
-			if holder := holders[h]; holder != nil {
+		err := visitContent(e.change(e.before, e.now), allContent, func(needed uint64) {
+			if holder := holders[needed]; holder != nil {
 				join(holder, e)
 			}
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	var roots []*unit

@@ -235,13 +235,13 @@ func (t *target) read(ctx context.Context, words ...string) (client.Value, error
 	return t.client.Do(ctx, client.Command{Args: client.Query(words...).Args})
 }
 
-// maxValue returns the setting max-value-bytes, or 0 if CONFIG GET is forbidden.
-func (t *target) maxValue(ctx context.Context) (int, error) {
-	settings, err := t.read(ctx, "CONFIG", "GET", "max-value-bytes")
+// setting returns the number in a setting, or 0 if CONFIG GET is forbidden.
+func (t *target) setting(ctx context.Context, name string) (int, error) {
+	settings, err := t.read(ctx, "CONFIG", "GET", name)
 	if verdict.Forbids(err) {
 		return 0, nil
 	}
-	limit, _ := strconv.Atoi(remote.Pairs(settings)["max-value-bytes"])
+	limit, _ := strconv.Atoi(remote.Pairs(settings)[name])
 	return limit, err
 }
 
@@ -285,6 +285,8 @@ func (t *target) exec(ctx context.Context, txn *client.Txn) (replies []client.Va
 // explain adds the next step to the error of a transaction.
 func explain(err error) error {
 	switch {
+	case errors.Is(err, resp.ErrorReply(verdict.LongList)):
+		err = errors.New("max-list-bytes refuses the draft of a list, which grows by pushes: raise it with CONFIG SET, or set it to 0 until the undo is done")
 	case verdict.CodeOf(err) == "OOM":
 		err = fmt.Errorf("the group is full; raise its --max-memory or maxmemory, or delete other keys: %w", err)
 	case verdict.CodeOf(err) == "NOPERM":

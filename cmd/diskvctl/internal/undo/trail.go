@@ -218,13 +218,17 @@ func sameValue(a, b kv.Value) (bool, error) {
 	if a.Type() != b.Type() || max(a.Deadline()-b.Deadline(), b.Deadline()-a.Deadline()) > drift {
 		return false, nil
 	}
+	if a.IsSealed() || b.IsSealed() {
+		return sameList(a, b)
+	}
 	d, err := history.Compare(history.Change{Before: a, After: b})
 	if err != nil {
 		return false, err
 	}
-	sameWords := func(x, y element) bool { return slices.EqualFunc(x, y, slices.Equal) }
 	return slices.Equal(d.Before.String, d.After.String) && slices.EqualFunc(slices.Collect(d.Before.Elements), slices.Collect(d.After.Elements), sameWords), nil
 }
+
+func sameWords(x, y element) bool { return slices.EqualFunc(x, y, slices.Equal) }
 
 // changesWithTime reports whether the restore of a value may differ from it, because the value has deadlines or other dates.
 func changesWithTime(v kv.Value) (bool, error) {

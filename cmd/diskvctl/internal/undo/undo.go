@@ -95,11 +95,15 @@ func Select(ctx context.Context, c *client.Client, from *history.Source, o Optio
 	u := &Undo{Options: o, target: &target{client: c, timeout: o.Timeout}, plan: newPlan(&o), tally: &tally{found: o.Found}}
 	u.logs = &logs{source: from, target: u.target, plan: u.plan, options: &u.Options, owners: owners{}, copyReaders: map[shard.GroupID]*history.Reader{}}
 	var err error
-	u.limits.MaxValue, err = u.target.maxValue(ctx)
+	u.limits.MaxValue, err = u.target.setting(ctx, "max-value-bytes")
 	if err != nil {
 		return nil, err
 	}
 	u.writer = newWriter(u.target, u.limits, u.tally, &o, u.plan.drafts)
+	u.writer.listSpillBytes, err = u.target.setting(ctx, "list-spill-bytes")
+	if err != nil {
+		return nil, err
+	}
 	u.view, err = u.logs.selectWrites(ctx)
 	if err == nil {
 		u.queues, err = u.plan.findQueues()
@@ -250,7 +254,7 @@ func (e *entry) action() string {
 	case e.replaces > 0:
 		return "return " + cli.Count(len(e.lost.elements), "former field")
 	case e.lostType == kv.TypeList:
-		return fmt.Sprintf("merge %s at the %s end", cli.Count(len(e.lost.elements), "element"), e.lost.side)
+		return fmt.Sprintf("merge %s at the %s end", cli.Count(e.lost.length(), "element"), e.lost.side)
 	}
 	return "merge " + cli.Count(len(e.lost.elements), "element")
 }

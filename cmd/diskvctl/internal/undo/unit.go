@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"iter"
+	"math"
 	"slices"
 
 	"diskv/cmd/diskvctl/internal/undo/internal/needs"
@@ -127,17 +128,22 @@ func (g *graph) requireCopies(run []*entry, d *derivations) error {
 // mayDropValues reports whether the write of a key may remove something.
 func (e *entry) mayDropValues() bool { return e.isPending() && !e.onlyAdds() && e.now.Exists() }
 
-// droppedContent returns hashes of what the write of a key removes. The return of fields removes only the values that it replaces.
-func (e *entry) droppedContent() (hashes []uint64, _ error) {
+// visitDropped visits hashes of what the write of a key removes. The return of fields removes only the values that it replaces.
+func (e *entry) visitDropped(visit func(hash uint64)) error {
 	if !e.merges {
-		return contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))
+		return visitContent(e.change(e.now, e.before), allContent, visit)
 	}
 	for _, field := range e.lost.elements {
 		if present := e.fields.present[nameOf(e.lostType, field)]; present != nil {
-			hashes = append(hashes, maphash.Bytes(contentSeed, present[1]))
+			visit(maphash.Bytes(contentSeed, present[1]))
 		}
 	}
-	return hashes, nil
+	return nil
+}
+
+// change returns the change of the key from one version to another.
+func (e *entry) change(before, after kv.Value) history.Change {
+	return history.Change{DB: int(e.db), Key: []byte(e.key), Before: before, After: after}
 }
 
 // requireFormerKeys lets a key lose a moved value only if each former key of that value gets it back.
@@ -172,16 +178,15 @@ func (g *graph) requireFormerKeys(run []*entry) error {
 		}
 	}
 	for _, e := range slices.DeleteFunc(slices.Clone(run), func(e *entry) bool { return !e.mayDropValues() }) {
-		dropped, err := e.droppedContent()
-		if err != nil {
-			return err
-		}
 		guarding := map[condition]bool{}
-		for _, hash := range dropped {
+		err := e.visitDropped(func(hash uint64) {
 			if c, moved := returns[hash]; moved && !guarding[c] {
 				guarding[c] = true
 				c.guard(e)
 			}
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -201,33 +206,50 @@ type stranded map[uint64]bool
 
 var contentSeed = maphash.MakeSeed()
 
-// contentOnlyIn returns hashes of the value or the elements that one version of a key has, and another one lacks.
+// The hashes of a sealed list may exceed the memory, so a sample stands for them. It has both ends, and so has some of whatever
+// workers have left of a queue. A search for known hashes keeps nothing, and looks at all elements.
+const sampledContent, allContent = 4096, math.MaxInt
+
+// contentOnlyIn returns hashes of the value or the elements that one version of a key has, and another one lacks. Of a sealed list it returns a sample.
 func contentOnlyIn(v, other kv.Value, db int, key []byte) (hashes []uint64, _ error) {
-	if !v.Exists() {
-		return nil, nil
+	err := visitContent(history.Change{DB: db, Key: key, Before: v, After: other}, sampledContent, func(hash uint64) { hashes = append(hashes, hash) })
+	return hashes, err
+}
+
+// visitContent visits hashes of the value or the elements that a change removes. Of a sealed list it visits about the given most.
+func visitContent(c history.Change, most int, visit func(hash uint64)) error {
+	if !c.Before.Exists() {
+		return nil
 	}
-	d, err := history.Compare(history.Change{DB: db, Key: key, Before: v, After: other})
+	d, err := history.Compare(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	switch v.Type() {
+	switch c.Before.Type() {
 	case kv.TypeString:
-		if !other.Exists() || other.Type() != kv.TypeString || string(d.Before.String) != string(d.After.String) {
-			hashes = append(hashes, maphash.Bytes(contentSeed, d.Before.String))
+		if !c.After.Exists() || c.After.Type() != kv.TypeString || string(d.Before.String) != string(d.After.String) {
+			visit(maphash.Bytes(contentSeed, d.Before.String))
 		}
 	case kv.TypeHash:
 		for words := range d.Before.Elements {
-			hashes = append(hashes, maphash.Bytes(contentSeed, words[1]))
+			visit(maphash.Bytes(contentSeed, words[1]))
 		}
 	default:
-		for words := range d.Before.Elements {
-			hashes = append(hashes, maphash.Bytes(contentSeed, words[len(words)-1]))
+		n, step := 0, 1
+		if d.Sealed {
+			step += d.Before.Length / most
 		}
-		if len(hashes) == 0 && !d.Edited { // a Bloom filter shows no elements
-			hashes = append(hashes, uint64(v.Bytes()))
+		for words := range d.Before.Elements {
+			if n%step == 0 || n == d.Before.Length-1 {
+				visit(maphash.Bytes(contentSeed, words[len(words)-1]))
+			}
+			n++
+		}
+		if n == 0 && !d.Edited { // a Bloom filter shows no elements
+			visit(uint64(c.Before.Bytes()))
 		}
 	}
-	return hashes, nil
+	return d.Err()
 }
 
 // departedContent returns hashes of what has left a key. A member that has only got another score is still there.
@@ -255,11 +277,7 @@ func (s stranded) heldBy(e *entry) (bool, error) {
 	if len(s) == 0 || e.onlyAdds() {
 		return false, nil
 	}
-	hashes, err := contentOnlyIn(e.now, e.before, int(e.db), []byte(e.key))
-	for _, h := range hashes {
-		if s[h] {
-			return true, nil
-		}
-	}
-	return false, err
+	held := false
+	err := visitContent(e.change(e.now, e.before), allContent, func(hash uint64) { held = held || s[hash] })
+	return held, err
 }

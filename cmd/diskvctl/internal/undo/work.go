@@ -133,11 +133,15 @@ func (u *Undo) notePopped(e *entry) error {
 	if len(e.popped) == 0 || e.deletes() {
 		return nil
 	}
-	returning, err := e.returningContent()
 	slices.Sort(e.popped)
-	again := slices.DeleteFunc(returning, func(hash uint64) bool { return !hasHash(e.popped, hash) })
-	if len(again) > 0 {
-		u.tally.find(e.risk(RunAgain, len(again), "workers have taken %s that it gets back, so those jobs will run again", cli.Count(len(again), "element")))
+	again := 0
+	err := e.visitReturning(func(hash uint64) {
+		if hasHash(e.popped, hash) {
+			again++
+		}
+	})
+	if again > 0 {
+		u.tally.find(e.risk(RunAgain, again, "workers have taken %s that it gets back, so those jobs will run again", cli.Count(again, "element")))
 	}
 	return err
 }
@@ -157,10 +161,11 @@ func (u *Undo) noteReserved(e *entry) error {
 	if !fed && !jobs.IsReservedSet(e.key, e.before) {
 		return nil
 	}
-	returning, err := e.returningContent()
-	if len(returning) > 0 {
-		u.tally.find(e.risk(RunAgain, len(returning), "it gets back %s that workers had taken; jobs that were in progress will run again, "+
-			"also those that a worker has finished since", cli.Count(len(returning), "job")))
+	returning := 0
+	err := e.visitReturning(func(uint64) { returning++ })
+	if returning > 0 {
+		u.tally.find(e.risk(RunAgain, returning, "it gets back %s that workers had taken; jobs that were in progress will run again, "+
+			"also those that a worker has finished since", cli.Count(returning, "job")))
 	}
 	return err
 }

@@ -51,7 +51,7 @@ func (e *entry) isLarge(limits ingest.Options) bool {
 	if limits.MaxValue > 0 {
 		limit = min(limit, limits.MaxValue/payloadGrowth)
 	}
-	return !e.merges && !e.deletes() && e.before.Type() != kv.TypeString && e.before.Bytes() > limit
+	return !e.merges && !e.deletes() && e.before.Type() != kv.TypeString && (e.before.Bytes() > limit || e.before.IsSealed())
 }
 
 // command returns the write of a key that is not large.
@@ -249,6 +249,8 @@ type writer struct {
 	partial bool // see [Options]
 	force   bool // see [Options]
 	keys    int  // of a transaction. One changed key fails all of them, so the number follows the failures.
+
+	listSpillBytes int // the setting of the groups
 
 	// The present round:
 	rounds   int // with this one

@@ -36,13 +36,22 @@ type Keys interface {
 	All(yield func(Key) bool)
 }
 
-// elements returns the words of each former element of a collection.
-func (k Key) elements() (iter.Seq[[][]byte], error) {
+// collection returns the former value of a key that was no string.
+func (k Key) collection() (*kv.Collection, error) {
 	item, err := k.Before.Load()
 	if err != nil {
 		return nil, fmt.Errorf("the former value of key %.100q in database %d: %w", k.Name, k.DB, err)
 	}
-	return item.Collection.Elements(), nil
+	return item.Collection, nil
+}
+
+// elements returns the words of each former element of a hash, set or sorted set.
+func (k Key) elements() (iter.Seq[[][]byte], error) {
+	c, err := k.collection()
+	if err != nil {
+		return nil, err
+	}
+	return c.Elements(), nil
 }
 
 // was reports whether the key had one of some types.

@@ -28,7 +28,16 @@ func nameJobs(jobs []string) string {
 	return strings.Join(names, ", ")
 }
 
-// lastWords returns the members of a former list, set or sorted set.
+// listLength returns the number of the elements of a former list.
+func (k Key) listLength() (int, error) {
+	list, err := k.collection()
+	if err != nil {
+		return 0, err
+	}
+	return list.ListLen(), nil
+}
+
+// lastWords returns the members of a former set or sorted set.
 func (k Key) lastWords() (members []string, _ error) {
 	elements, err := k.elements()
 	if err != nil {
@@ -61,9 +70,9 @@ func (k Key) field(name string) (string, error) {
 func (q *Queue) NoteOnReturn(k Key, copies bool) (*Note, error) {
 	switch part := strings.TrimPrefix(k.Name, q.Prefix()); {
 	case part == "active" && k.was(kv.TypeList) && k.Deleted:
-		active, err := k.lastWords()
-		return &Note{Again: true, Jobs: len(active), Text: "these jobs were active when the queue was deleted, so BullMQ takes them for stalled and runs them again: " +
-			cli.Count(len(active), "job") + " will run again, also those that a worker has finished since"}, err
+		active, err := k.listLength()
+		return &Note{Again: true, Jobs: active, Text: "these jobs were active when the queue was deleted, so BullMQ takes them for stalled and runs them again: " +
+			cli.Count(active, "job") + " will run again, also those that a worker has finished since"}, err
 	case part == "repeat" && k.was(kv.TypeZSet) && copies: // an application adds its schedulers at each start
 		names, err := k.lastWords()
 		return &Note{Again: true, Jobs: len(names), Text: fmt.Sprintf("the copy has %s, such as %s, and each tick runs twice, for ever, if the live queue has the same one or gets it later: "+
@@ -85,8 +94,8 @@ func (q *Queue) NoteOnActiveJobsInCopy(keys Keys) (*Note, error) {
 	if !k.was(kv.TypeList) {
 		return nil, nil
 	}
-	active, err := k.lastWords()
-	return &Note{Again: true, Jobs: len(active), Text: fmt.Sprintf("the queue %.100q had %s, which would run again in its copy", q.Name, cli.Count(len(active), "active job"))}, err
+	active, err := k.listLength()
+	return &Note{Again: true, Jobs: active, Text: fmt.Sprintf("the queue %.100q had %s, which would run again in its copy", q.Name, cli.Count(active, "active job"))}, err
 }
 
 // NoteOnFlows returns what happens to the flows in a copy of the queue, or nil if it has none.
