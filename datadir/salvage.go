@@ -16,10 +16,12 @@ import (
 	"diskv/snapshot"
 )
 
-// LostKey is a key whose value no file can give.
+// LostKey is a key whose value no file can give. A sealed list has one for each lost block.
 type LostKey struct {
 	DB  uint8
 	Key string
+	// Elements is the number of the elements in a lost block. 0 stands for the whole value.
+	Elements int
 
 	value lostValue
 }
@@ -58,7 +60,7 @@ func LostKeys(path string) ([]LostKey, error) {
 
 // lostAmong returns the lost keys of an image whose files the disk has verified.
 func lostAmong(next func() ([]byte, error), disk *valuefile.Scratch) (lost []LostKey, _ error) {
-	var reader kv.ImageReader
+	reader := kv.ImageReader{SplitSealed: true}
 	reader.UseDisk(disk.OnlyDamaged())
 	var db uint8
 	for {
@@ -80,7 +82,7 @@ func lostAmong(next func() ([]byte, error), disk *valuefile.Scratch) (lost []Los
 			if errors.Is(d.DamageError, valuefile.ErrSkipped) {
 				continue
 			}
-			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), value: lostValueOf(d.Name)})
+			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), Elements: d.Elements, value: lostValueOf(d.Name)})
 		}
 	}
 }

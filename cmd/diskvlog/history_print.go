@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -142,7 +141,11 @@ func (p *changePrinter) printText(w *history.Write, emit emitter) error {
 		if err != nil {
 			return err
 		}
-		if err := show(p.describe(c, &d)); err != nil {
+		lines := p.describe(c, &d)
+		if err := d.Err(); err != nil {
+			return err
+		}
+		if err := show(lines); err != nil {
 			return err
 		}
 	}
@@ -211,7 +214,7 @@ func (p *changePrinter) changedPart(before, after []byte) (_, _ []byte) {
 // focus moves the changed parts of a string, and of the first elements that were replaced, within the limit of bytes.
 func (p *changePrinter) focus(d *history.Difference) {
 	d.Before.String, d.After.String = p.changedPart(d.Before.String, d.After.String)
-	if !d.Edited {
+	if !d.Edited || d.Sealed {
 		return
 	}
 	removed, added := slices.Collect(d.Before.Elements), slices.Collect(d.After.Elements)
@@ -232,8 +235,8 @@ func (p *changePrinter) describe(c history.Change, d *history.Difference) string
 		fmt.Fprintf(&b, " [db %d]", c.DB)
 	}
 	fmt.Fprintf(&b, ": %s -> %s\n", p.value(c.Before, &d.Before), p.value(c.After, &d.After))
-	p.listElements(&b, "-", d.Before.Elements)
-	p.listElements(&b, "+", d.After.Elements)
+	p.listElements(&b, "-", &d.Before, d.Sealed)
+	p.listElements(&b, "+", &d.After, d.Sealed)
 	return b.String()
 }
 
@@ -251,14 +254,31 @@ func (p *changePrinter) value(v kv.Value, side *history.Side) string {
 	return text
 }
 
-func (p *changePrinter) listElements(b *strings.Builder, sign string, elements iter.Seq[[][]byte]) {
-	shown, more := 0, 0
-	for element := range elements {
-		if shown == p.limits.elements {
+// shownOfSealed is the most elements that the output has of a sealed list, which may be larger than the memory.
+const shownOfSealed = 1000
+
+// firstElements returns up to limit elements of a side, and the number of the others. A negative limit means none.
+func firstElements(side *history.Side, sealed bool, limit int) (first [][][]byte, more int) {
+	sealed = sealed && side.Length > 0 // the other side may have another type
+	if sealed && (limit < 0 || limit > shownOfSealed) {
+		limit = shownOfSealed
+	}
+	for element := range side.Elements {
+		switch {
+		case len(first) != limit:
+			first = append(first, element)
+		case sealed:
+			return first, side.Length - limit
+		default:
 			more++
-			continue
 		}
-		shown++
+	}
+	return first, more
+}
+
+func (p *changePrinter) listElements(b *strings.Builder, sign string, side *history.Side, sealed bool) {
+	shown, more := firstElements(side, sealed, p.limits.elements)
+	for _, element := range shown {
 		b.WriteString("      " + sign)
 		for _, word := range element {
 			b.WriteString(" " + inspect.TextOf(word, p.limits.bytes).String())
@@ -328,6 +348,7 @@ type changeJSON struct {
 type collectionJSON struct {
 	Type     string  `json:"type"`
 	Elements [][]any `json:"elements"`
+	More     int     `json:"more,omitempty"` // the further elements of a sealed list
 }
 
 func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
@@ -347,8 +368,11 @@ func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
 			}
 		}
 		out.DB, out.Key = c.DB, bytesJSON(c.Key)
-		out.Before, out.BeforeExpiry = valueJSON(c.Before, &d.Before), c.Before.Deadline()
-		out.After, out.AfterExpiry = valueJSON(c.After, &d.After), c.After.Deadline()
+		out.Before, out.BeforeExpiry = valueJSON(c.Before, &d.Before, d.Sealed), c.Before.Deadline()
+		out.After, out.AfterExpiry = valueJSON(c.After, &d.After, d.Sealed), c.After.Deadline()
+		if err := d.Err(); err != nil {
+			return err
+		}
 		line.Reset()
 		if err := encoder.Encode(out); err != nil {
 			return err
@@ -360,15 +384,16 @@ func (p *changePrinter) printJSON(w *history.Write, emit emitter) error {
 	return nil
 }
 
-func valueJSON(v kv.Value, side *history.Side) any {
+func valueJSON(v kv.Value, side *history.Side, sealed bool) any {
 	if !v.Exists() {
 		return nil
 	}
 	if v.Type() == kv.TypeString {
 		return bytesJSON(side.String)
 	}
-	c := collectionJSON{Type: v.Type().String(), Elements: [][]any{}}
-	for element := range side.Elements {
+	shown, more := firstElements(side, sealed, -1)
+	c := collectionJSON{Type: v.Type().String(), Elements: [][]any{}, More: more}
+	for _, element := range shown {
 		words := make([]any, len(element))
 		for i, word := range element {
 			words[i] = bytesJSON(word)

@@ -44,7 +44,7 @@ func repairValues(r *datadir.Repair, out *repaired, flags repairFlags) error {
 		command = "diskvlog recover --force-new-group --drop-damaged-values --dir " + out.Dir + " --out FILE"
 	}
 	out.Next = "put the file back, restore a backup, or accept the loss: " + command
-	if r.Starts {
+	if lists, _ := lost.InLists(); r.Starts && lists == 0 { // the deletion of a list would also cost its intact elements
 		out.Next = "start diskvd, overwrite or delete these keys, and run diskvctl scrub; or drop them now: " + command
 	}
 	accepted := flags.dropValues && (s.Suspect == "" || flags.accept)

@@ -40,7 +40,7 @@ func (d *describer) item(n uint64, it *kv.ImageItem, wallOffset int64, visit fun
 			return err
 		}
 	}
-	return nil
+	return it.Collection.Err()
 }
 
 func totalBytes(args [][]byte) (size int) {

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
 	"io"
@@ -19,7 +20,7 @@ type rebuilder struct {
 	out     io.Writer
 	missing bool // see [Selection]
 	buf     []byte
-	err     error // the first one of out
+	err     error // the first one of out, or of a value
 }
 
 func (b *rebuilder) command(pattern string, values ...any) {
@@ -98,12 +99,18 @@ var shardTags = sync.OnceValue(func() map[shard.ID]int {
 // clients of the target never see or pop a part of it. wallOffset is as for [kv.ImageItem.ExpiryDate].
 func (b *rebuilder) collection(it *kv.ImageItem, wallOffset int64) {
 	draft := fmt.Sprintf("diskvlog:{%d}:%08x", shardTags()[shard.Of(it.Key)], crc32.ChecksumIEEE(it.Key))
-	b.command("DEL ?", draft)
+	if !it.Continued {
+		b.command("DEL ?", draft)
+	}
 	build := b.builder([]byte(draft))
 	if it.Type == kv.TypeStream {
 		build.Stream(it.Collection.Stream(), true)
 	} else if !build.Elements(it.Type.String(), it.Collection.Elements()) {
 		build.Restore(it.Collection.Payload(wallOffset))
+	}
+	b.err = cmp.Or(b.err, it.Collection.Err())
+	if it.Unfinished {
+		return
 	}
 	if !b.missing {
 		b.command("RENAME ? ?", draft, it.Key)

@@ -114,7 +114,9 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 		case !s.has(db, string(it.Key)):
 			return nil
 		case r.expiredBy(it, s.Now):
-			out.Expired++
+			if !it.Continued {
+				out.Expired++
+			}
 			return nil
 		}
 		if db != selected {
@@ -125,11 +127,15 @@ func (r *Replayed) WriteCommands(w io.Writer, s Selection) (Written, error) {
 			commands.string(it, it.ExpiryDate(r.wallOffset()))
 		} else if err := it.Collection.Check(); err == nil {
 			commands.collection(it, r.wallOffset())
+		} else if it.Continued || it.Unfinished { // the other parts would make a shorter list
+			return fmt.Errorf("list %.200q in database %d: %w", it.Key, db, err)
 		} else {
 			out.Inconsistent = append(out.Inconsistent, fmt.Sprintf("%v %.200q in database %d: %v", it.Type, it.Key, db, err))
 			return commands.err
 		}
-		out.Keys++
+		if !it.Unfinished {
+			out.Keys++
+		}
 		return commands.err
 	})
 	return out, cmp.Or(err, commands.err)
@@ -143,7 +149,7 @@ func (r *Replayed) checkDatabases(s *Selection) error {
 	}
 	databases := make(map[string][]uint8)
 	err := r.readableKeys(func(db uint8, it *kv.ImageItem) error {
-		if slices.Contains(s.Keys, string(it.Key)) && !r.expiredBy(it, s.Now) {
+		if !it.Continued && slices.Contains(s.Keys, string(it.Key)) && !r.expiredBy(it, s.Now) {
 			databases[string(it.Key)] = append(databases[string(it.Key)], db)
 		}
 		return nil
@@ -156,11 +162,11 @@ func (r *Replayed) checkDatabases(s *Selection) error {
 	return err
 }
 
-// readableKeys visits the keys that clients could read at the moment, by database.
+// readableKeys visits the keys that clients could read at the moment, by database. A sealed list comes in parts.
 func (r *Replayed) readableKeys(visit func(db uint8, it *kv.ImageItem) error) error {
 	at := time.Unix(0, r.logTime).UnixMilli()
 	own := true // the records so far are the group's own, not shards that move in or out
-	var reader kv.ImageReader
+	reader := kv.ImageReader{SplitSealed: true}
 	var db uint8
 	return r.image.Records(func(b []byte) error {
 		rec, err := reader.Read(b)

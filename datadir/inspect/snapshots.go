@@ -108,6 +108,7 @@ func (d *describer) dumpSnapshot(path string, progress Progress, visit func(*Rec
 	info := r.Info()
 	s := snapshotOf(info)
 	s.listValueFiles()
+	d.reader.SplitSealed = true
 	d.reader.UseDisk(&valuefile.Scratch{Sources: []string{filepath.Dir(path)}, Lenient: true})
 	if err := visit(&Record{Kind: KindSnapshot, Slot: s.Slot, Bytes: len(info.Header.State), Snapshot: &s}); err != nil {
 		return err
@@ -149,7 +150,7 @@ func (d *describer) image(n uint64, b []byte, wallOffset int64, visit func(*Reco
 		}
 	}
 	for _, lost := range rec.Damaged {
-		if err := visit(d.lostKey(n, lost.DamageError)); err != nil {
+		if err := visit(d.lostKey(n, lost.DamageError, lost.Elements)); err != nil {
 			return err
 		}
 	}

@@ -26,15 +26,50 @@ type ValueFile struct {
 type Key struct {
 	DB  uint8 `json:"db"`
 	Key Text  `json:"key"`
+	// Elements is the number of the lost elements in the middle of a list that keeps its other ones. 0 stands for the whole value.
+	Elements int `json:"elements,omitempty"`
 }
 
-func keyOf(db uint8, key []byte) Key { return Key{db, (&describer{show: -1}).text(key)} }
+func keyOf(db uint8, key []byte) Key { return Key{DB: db, Key: (&describer{show: -1}).text(key)} }
 
 func (k Key) String() string {
 	if k.DB == 0 {
-		return k.Key.String()
+		return k.Key.String() + lostPart(k.Elements)
 	}
-	return fmt.Sprintf("%v in database %d", k.Key, k.DB)
+	return fmt.Sprintf("%v in database %d", k.Key, k.DB) + lostPart(k.Elements)
+}
+
+// lostPart returns the end of the text on a list that has lost some elements, and "" for a whole value.
+func lostPart(elements int) string {
+	if elements == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (in the middle of the list, only %d of its elements)", elements)
+}
+
+// keyName is a key as that of a map.
+type keyName struct {
+	db  uint8
+	key string
+}
+
+// byKey returns the keys of some lost values, each once, and the elements that each list has lost in all its blocks.
+func byKey(lost []datadir.LostKey) (names []keyName, elements map[keyName]int) {
+	elements = map[keyName]int{}
+	for _, k := range lost {
+		name := keyName{k.DB, k.Key}
+		if _, known := elements[name]; !known {
+			names = append(names, name)
+		}
+		elements[name] += k.Elements
+	}
+	return names, elements
+}
+
+func (n keyName) lacking(elements int) Key {
+	k := keyOf(n.db, []byte(n.key))
+	k.Elements = elements
+	return k
 }
 
 // gone reports whether a running member has removed a snapshot, and so may have removed its value files.
@@ -76,12 +111,12 @@ func (d *Directory) valueRemedy() string {
 	return fmt.Sprintf("start member %d normally, and run diskvctl scrub: it gets the values from the other members", d.Identity.Index)
 }
 
-// lostKey describes a key of record n whose value is damaged.
-func (d *describer) lostKey(n uint64, lost *cold.DamageError) *Record {
+// lostKey describes a key of record n whose value is damaged, or a block with some elements of a list.
+func (d *describer) lostKey(n uint64, lost *cold.DamageError, elements int) *Record {
 	if d.lostValue == nil {
 		d.lostValue = lost
 	}
-	return &Record{Kind: KindUnknown, Index: n, Bytes: int(lost.Name.Length), Problem: lost.Error(), key: lost.Name.Key}
+	return &Record{Kind: KindUnknown, Index: n, Bytes: int(lost.Name.Length), Problem: lost.Error() + lostPart(elements), key: lost.Name.Key}
 }
 
 // readValuesEarly verifies the value files before the snapshots are listed. That may take an hour, in which a running
@@ -127,32 +162,34 @@ func (c *Check) checkValues(path string, newest bool, progress Progress) error {
 		c.note("the older snapshot %s has lost %d of its values, which only an undo needs: %s: %s", path, len(lost), fault.File, fault.Reason)
 		return nil
 	}
-	for _, k := range lost {
-		fault.Keys = fault.Keys.with(keyOf(k.DB, []byte(k.Key)))
+	names, elements := byKey(lost)
+	for _, name := range names {
+		fault.Keys = fault.Keys.with(name.lacking(elements[name]))
 	}
 	return fault
 }
 
-// Losses divides the keys that a salvage of the data in dir affects. The dropped ones are missing. The doubtful ones may be
+// Losses divides the keys that a salvage of the data in dir affects. The dropped ones are missing, or lack some elements. The doubtful ones may be
 // missing or wrong, because a logged command has named them together with a lost or doubtful key, in any database.
 func Losses(dir string, s *datadir.Salvage) (dropped, doubtful []Key, _ error) {
 	tainted := map[string]bool{}
 	for _, k := range s.Lost {
 		tainted[k.Key] = true
 	}
-	named := map[datadir.LostKey]bool{}
+	names, elements := byKey(s.Lost)
+	named := map[keyName]bool{}
 	follow := func(r *Record) error {
 		for _, c := range r.Commands {
 			if !slices.ContainsFunc(c.keys, func(key []byte) bool { return tainted[string(key)] }) {
 				continue
 			}
 			for _, key := range c.keys {
-				k := datadir.LostKey{DB: c.DB, Key: string(key)}
+				k := keyName{c.DB, string(key)}
 				if !named[k] {
-					doubtful = append(doubtful, keyOf(k.DB, []byte(k.Key)))
+					doubtful = append(doubtful, k.lacking(elements[k]))
 				}
 				named[k] = true
-				tainted[k.Key] = true
+				tainted[k.key] = true
 			}
 		}
 		return nil
@@ -163,9 +200,9 @@ func Losses(dir string, s *datadir.Salvage) (dropped, doubtful []Key, _ error) {
 			return nil, nil, err
 		}
 	}
-	for _, k := range s.Lost {
-		if !named[datadir.LostKey{DB: k.DB, Key: k.Key}] {
-			dropped = append(dropped, keyOf(k.DB, []byte(k.Key)))
+	for _, name := range names {
+		if !named[name] {
+			dropped = append(dropped, name.lacking(elements[name]))
 		}
 	}
 	return dropped, doubtful, nil

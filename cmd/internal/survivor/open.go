@@ -3,6 +3,7 @@ package survivor
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"diskv/cmd/internal/cli"
 	"diskv/datadir"
@@ -19,14 +20,27 @@ type LostKeys struct {
 	inexact  bool
 }
 
-// Summary counts the keys, and says what to do about the doubtful ones.
+// Summary counts the keys and the elements, and says what to do about the doubtful keys.
 func (l LostKeys) Summary() string {
-	text := cli.Count(len(l.Dropped), "key")
+	whole := slices.DeleteFunc(slices.Clone(l.Dropped), func(k inspect.Key) bool { return k.Elements > 0 })
+	text := cli.Count(len(whole), "key")
+	if lists, elements := l.InLists(); lists > 0 {
+		text += fmt.Sprintf(", and %s in the middle of %s", cli.Count(elements, "element"), cli.Count(lists, "list"))
+	}
 	if l.inexact {
 		text += fmt.Sprintf("; the log needs a lost value, so %s may be incomplete: check or delete each,"+
 			" and also keys that scripts or SORT derive from them without naming them", cli.Count(len(l.Doubtful), "further key"))
 	}
 	return text
+}
+
+// InLists counts the lists that lose only a part of their middle, and the elements of these parts.
+func (l LostKeys) InLists() (lists, elements int) {
+	for _, k := range slices.Concat(l.Dropped, l.Doubtful) {
+		lists += min(k.Elements, 1)
+		elements += k.Elements
+	}
+	return lists, elements
 }
 
 // Open locks a data directory, and loads its data, or the quarantined data at a path that is not empty.
