@@ -87,11 +87,12 @@ func (l *ledger) added(m *machine, op *operation, reply []byte) {
 		}
 		j.queued, j.holder = true, nil
 	}
-	if queue := op.adds[0].queue; op.words[0] == "LPUSH" { // a refund
-		l.queued[queue] = slices.Concat(op.adds, l.queued[queue])
-	} else if op.wait != nil {
+	switch queue := op.adds[0].queue; {
+	case op.refunds() && op.wait.words[0] == "BRPOP": // each job returns to its place
 		l.queued[queue] = slices.Concat(l.queued[queue], reversed(op.adds))
-	} else {
+	case op.refunds():
+		l.queued[queue] = slices.Concat(op.adds, l.queued[queue])
+	default:
 		l.queued[queue] = slices.Concat(l.queued[queue], op.adds)
 	}
 }

@@ -200,13 +200,13 @@ func (s *sidecar) push() exchange {
 			count = burstJobs
 		}
 	}
-	words, first := []string{"RPUSH", proxiedQueue}, len(s.jobs)
+	command, first := []string{"RPUSH", proxiedQueue}, len(s.jobs)
 	for range count {
 		j := &proxiedJob{name: strconv.Itoa(len(s.jobs)) + padding}
 		s.jobs = append(s.jobs, j)
-		words = append(words, j.name)
+		command = append(command, j.name)
 	}
-	return exchange{words, func(reply resp.Value) {
+	return exchange{command, func(reply resp.Value) {
 		for _, j := range s.jobs[first : first+count] {
 			j.pushed = reply.Err() == nil
 			j.uncertain = isUnknown(reply)
