@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,5 +43,26 @@ func TestImportTakesABacklogAboveTheDataLimit(t *testing.T) {
 		s.send("CONFIG SET max-list-bytes 0")
 		succeeds(t, target("import", dump))
 		s.requireBacklog("q")
+	})
+}
+
+func TestCompareAndImportReadAllOfABacklog(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		a, b := newScene(t, smallMember), newScene(t, smallMember)
+		a.send(sealing)
+		b.send(sealing)
+		a.pushBacklog("q")
+		a.send("EXPIRE q 9000")
+		target, url := at(t, b.Addrs[0]), strings.Replace(a.Addrs[0], "unix:", "unix://", 1)
+		succeeds(t, target("import", url))
+		b.requireBacklog("q")
+		require.Contains(t, target("import", url).stdout, "1 key already there")
+		succeeds(t, target("compare", url, b.Addrs[0]))
+
+		b.send("RPOP q", "RPUSH q other")
+		got := target("compare", url, b.Addrs[0])
+		require.Equal(t, exitDifferent, got.status)
+		require.Contains(t, got.stdout, "list with different content")
 	})
 }

@@ -22,6 +22,9 @@ const (
 	windowCommands       = 64 << 10
 )
 
+// partBytes is the size at which [Server.fetchList] aims its parts. An import makes one command of each.
+const partBytes = 256 << 10
+
 // Scan passes the keys of a database to visit, in batches. A key that exists during the whole
 // scan comes at least once. visit may use the server.
 func (s *Server) Scan(db int, visit func(keys [][]byte) error) error {
@@ -159,22 +162,27 @@ func (s *Server) Fetch(db int, keys [][]byte, visit func(i int, r *rdb.Record) e
 		c.queue(date, key)
 		c.queue(wordDump, key)
 	}
-	return s.pipeline(db, keys, send, func(c *conn, i int) (int64, error) {
+	sealed := map[int]rdb.Record{}
+	err := s.pipeline(db, keys, send, func(c *conn, i int) (int64, error) {
 		expiry, err := c.receive()
 		if err != nil {
 			return 0, err
 		}
+		key := rdb.Record{DB: db, Key: keys[i], Expiry: max(expiry.Int, 0)}
+		if s.clocked && expiry.Int >= 0 {
+			now := time.Now().UnixMilli() // ahead of the server's answer, so the largest date would overflow
+			key.Expiry = now + min(key.Expiry, math.MaxInt64-now)
+		}
 		payload, err := c.openBulk()
+		if errors.Is(err, errSealed) {
+			sealed[i] = key
+			return 0, nil
+		}
 		if err != nil {
 			return 0, err
 		}
 		const absent = -2
 		if payload.size >= 0 && expiry.Int != absent {
-			key := rdb.Record{DB: db, Key: keys[i], Expiry: max(expiry.Int, 0)}
-			if s.clocked && expiry.Int >= 0 {
-				now := time.Now().UnixMilli() // ahead of the server's answer, so the largest date would overflow
-				key.Expiry = now + min(key.Expiry, math.MaxInt64-now)
-			}
 			err = rdb.ReadPayload(payload, payload.size, key, func(r *rdb.Record) error {
 				if err := visit(i, r); err != nil {
 					return callerError{err}
@@ -192,6 +200,47 @@ func (s *Server) Fetch(db int, keys [][]byte, visit func(i int, r *rdb.Record) e
 		}
 		return max(payload.size, 0), nil
 	})
+	if err != nil {
+		return err
+	}
+	for i, key := range sealed {
+		if err := s.fetchList(key, func(r *rdb.Record) error { return visit(i, r) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// errSealed is diskv's refusal of DUMP for a list whose middle is on disk.
+var errSealed = resp.ErrorReply(fmt.Sprintf(verdict.SealedListFormat, "DUMP"))
+
+// fetchList passes the parts of a list to visit, and reads each with LRANGE. Unlike a DUMP, they may show a busy list at several moments.
+func (s *Server) fetchList(key rdb.Record, visit func(*rdb.Record) error) error {
+	const mostElements = 4096
+	for first, count := 0, 1; ; {
+		var reply resp.Value
+		send := func(c *conn, key []byte) { c.queue(resp.Words("LRANGE ? ? ?", key, first, first+count-1)...) }
+		err := s.pipeline(key.DB, [][]byte{key.Key}, send, func(c *conn, _ int) (_ int64, err error) {
+			reply, err = c.receive()
+			return 0, err
+		})
+		if err != nil || first+len(reply.Elems) == 0 {
+			return err
+		}
+		part, size := key, 1
+		part.Value.Kind = rdb.KindList
+		part.First = first == 0
+		part.Last = len(reply.Elems) < count
+		for _, element := range reply.Elems {
+			part.Value.Strings = append(part.Value.Strings, element.Str)
+			size += len(element.Str)
+		}
+		if err := visit(&part); err != nil || part.Last {
+			return err
+		}
+		first += count
+		count = max(min(count*partBytes/size, 2*count, mostElements), 1)
+	}
 }
 
 // lacksCommand matches the errors by which servers and proxies deny that they have a command.

@@ -1,5 +1,5 @@
 // Package remote reads all data of a running Redis, Valkey or diskv, alone or as a cluster. It
-// needs only SCAN and DUMP, and changes nothing.
+// needs only SCAN, DUMP and LRANGE, and changes nothing.
 package remote
 
 import (
