@@ -26,22 +26,19 @@ type LostKey struct {
 	value lostValue
 }
 
-// lostValue is a [cold.Name] as the key of a map.
+// lostValue is the place of a value. Its name would not do, because equal blocks of a list may share one.
 type lostValue struct {
-	key  string
-	slot uint64
-	sum  uint32
+	file   cold.FileID
+	offset int64
 }
 
-func lostValueOf(n cold.Name) lostValue { return lostValue{string(n.Key), n.Slot, n.Sum} }
-
 // omitting returns a [cold.Config.Omit] for some keys.
-func omitting(keys []LostKey) func(cold.Name) bool {
+func omitting(keys []LostKey) func(*cold.Fetch) bool {
 	set := make(map[lostValue]bool, len(keys))
 	for _, k := range keys {
 		set[k.value] = true
 	}
-	return func(n cold.Name) bool { return set[lostValueOf(n)] }
+	return func(f *cold.Fetch) bool { return set[lostValue{f.File.Info().ID, int64(f.Ref.Offset)}] }
 }
 
 // LostKeys verifies the value files of a member's snapshot, and returns the keys whose values are damaged.
@@ -82,7 +79,7 @@ func lostAmong(next func() ([]byte, error), disk *valuefile.Scratch) (lost []Los
 			if errors.Is(d.DamageError, valuefile.ErrSkipped) {
 				continue
 			}
-			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), Elements: d.Elements, value: lostValueOf(d.Name)})
+			lost = append(lost, LostKey{DB: db, Key: string(d.Name.Key), Elements: d.Elements, value: lostValue{d.File, d.Offset}})
 		}
 	}
 }

@@ -162,14 +162,14 @@ func TestADamagedBlockReturnsFromAPeer(t *testing.T) {
 
 func TestARepairLeavesOutOnlyTheLostBlock(t *testing.T) {
 	m := sealedQueue(t, 100)
-	lost := m.needs("RPOP q")[3].Name
+	lost := m.needs("RPOP q")[3].Ref
 	config := tightConfig(m.disk)
-	config.Omit = func(n cold.Name) bool { return n.Sum == lost.Sum }
+	config.Omit = func(f *cold.Fetch) bool { return f.Ref == lost }
 	s, err := restoreOn(config, withStubs(t, m.Store))
 	require.NoError(t, err)
 	require.EqualValues(t, 98, s.DescribeKey(0, []byte("q")).Length)
 
-	config.Omit = func(cold.Name) bool { return true }
+	config.Omit = func(*cold.Fetch) bool { return true }
 	m.Store, err = restoreOn(config, withStubs(t, m.Store))
 	require.NoError(t, err)
 	m.Expect("LPOS q "+jobNumber(99), "0")

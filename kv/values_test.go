@@ -355,7 +355,7 @@ func TestRepairOmitsAKeyFromItsIndexToo(t *testing.T) {
 	image, c := m.Store.Image(), tightConfig(m.disk)
 	image.KeepStubs()
 	image.IncludePostings()
-	c.Omit = func(n cold.Name) bool { return string(n.Key) == "a" }
+	c.Omit = func(f *cold.Fetch) bool { return string(f.Key) == "a" }
 	var err error
 	m.Store, err = restoreOn(c, records(t, image))
 	require.NoError(t, err)

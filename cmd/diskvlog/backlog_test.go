@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -103,5 +104,21 @@ func TestRepairDropsOnlyTheDamagedBlocksOfABacklog(t *testing.T) {
 		length, err := dialed(t, g.Addrs[0]).Do("LLEN", "q")
 		require.NoError(t, err)
 		require.EqualValues(t, backlogJobs-dropped, length.Int)
+	})
+}
+
+func TestRepairKeepsTheIntactTwinsOfADamagedBlock(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := inproc.Start(t, 1, inproc.Spilling)
+		g.Do(0, strings.Fields("CONFIG SET values-on-disk yes list-spill-bytes 64kb")...)
+		g.Do(0, append([]string{"RPUSH", "q"}, slices.Repeat([]string{inproc.ColdValue("job")}, backlogJobs)...)...)
+		g.Save(0)
+		g.Stop(0)
+		g.RotValue(0, "job")
+		report := output(t, cli.ExitOK, "repair", g.Options[0].Dir, "--drop-damaged-values")
+		runVerified(t, g)
+		length, err := dialed(t, g.Addrs[0]).Do("LLEN", "q")
+		require.NoError(t, err)
+		require.Contains(t, report, fmt.Sprintf("and %d elements in the middle", backlogJobs-length.Int))
 	})
 }

@@ -158,7 +158,7 @@ func (j *judge) laggards(leader *Member) {
 		f := j.findAt(m, j.weigh(copyFails), "does not get a copy of the data, because "+p.CopyProblems[id],
 			"Check both disks and the network, or slow the writes. The leader keeps trying. "+stopNobody)
 		if keys := cmp.Or(leader.Facts.Values.LostKeys, leader.Facts.Values.MissingKeys); keys != "" && p.CopyProblems[id] == cold.UnreadableSource {
-			f.Next = "No member has supplied the values of these keys. SET or DEL them, or restore a backup. " + stopNobody
+			f.Next = "No member has supplied the values of these keys. SET or DEL them, or restore a backup. " + keepLists + stopNobody
 			f.Detail = keys
 		}
 	}

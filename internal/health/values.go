@@ -191,7 +191,7 @@ func (j *judge) values(m *Member) {
 	switch {
 	case lost != "" && !j.damageBlocksCopies(): // SET and DEL need a majority
 		j.findAt(m, valuesLost, "has damaged values that no other member has supplied, so reads of their keys fail",
-			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+checkDisk).Detail = lost
+			"SET or DEL these keys (after FT.DROPINDEX, if an index has them), or restore a backup. "+keepLists+checkDisk).Detail = lost
 	case v.Damage != "" && m == j.Leader && j.damageBlocksCopies(): // the outage names it
 	case v.Damage != "":
 		j.findAt(m, valuesDamaged, "has a damaged value file", "It replaces the file by itself. "+checkDisk).Detail = v.Damage
@@ -216,3 +216,6 @@ func (j *judge) clusterValues(c *Cluster) {
 			"The setting belongs to each group. Send "+TurnOnValues+" to a member of "+j.Name+".")
 	}
 }
+
+// keepLists follows the advice to delete a key with a lost value, which may be one block of a backlog.
+const keepLists = "To keep the rest of a long list, stop all members, and run diskvlog repair on one of them instead. "

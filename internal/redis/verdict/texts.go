@@ -77,7 +77,8 @@ const (
 	Uncountable      = "ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +
 		"to count them all: pass the channel as an argument"
 	// ValueLostFormat takes a DamageError of package cold: `the value of key "k" is damaged at offset 0 of value file ...`.
-	ValueLostFormat = "IOERR not executed: %v: SET or DEL the key (after FT.DROPINDEX, if an index has it), drop it with diskvlog repair, or restore a backup"
+	ValueLostFormat = "IOERR not executed: %v: SET or DEL the key (after FT.DROPINDEX, if an index has it), " +
+		"drop the value with diskvlog repair, which keeps the rest of a long list, or restore a backup"
 )
 
 // A pipeline has failed in part. These errors invite no retry, because a library would repeat its other writes too.

@@ -48,8 +48,8 @@ type Config struct {
 	Starts bool
 	// Overflow is the size of a tool's state above which it spills without the setting. 0 means never.
 	Overflow int64
-	// Omit lets a repair leave keys with stubs out of a restore. It may be nil.
-	Omit func(Name) bool
+	// Omit lets a repair leave keys with stubs, and blocks of lists, out of a restore. It gets their reads, and may be nil.
+	Omit func(*Fetch) bool
 	// LateIndexes makes a restore leave the search indexes to [Machine.Complete]. They read documents, and a member can get
 	// a damaged one only after its start.
 	LateIndexes bool

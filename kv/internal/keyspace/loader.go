@@ -139,7 +139,8 @@ func (r *Repairing) Load(it Item, _ *work.Budget) (Item, error) {
 
 // DamageReply returns the error reply for a value that cannot be read.
 func DamageReply(err error) string {
-	return "IOERR " + err.Error() + ": if no member has it intact, SET or DEL the key (after FT.DROPINDEX, if an index has it), or restore a backup; diskvctl status lists such keys"
+	return "IOERR " + err.Error() + ": if no member has it intact, SET or DEL the key (after FT.DROPINDEX, if an index has it), " +
+		"or restore a backup; diskvctl status lists such keys, and what to do for a long list"
 }
 
 // The limits of the reads that an [Ahead] has begun.

@@ -29,7 +29,7 @@ type Restore struct {
 func (v *Values) BeginRestore() *Restore {
 	r := &Restore{values: v, out: output{disk: v.config.Disk, limit: v.config.FileBytes, number: 1}}
 	if omit := v.config.Omit; omit != nil {
-		r.Omits = func(it keyspace.Item) bool { return it.Cold() && omit(it.Name()) }
+		r.Omits = func(it keyspace.Item) bool { return it.Cold() && omit(v.files.table.Fetch(it)) }
 	}
 	return r
 }
