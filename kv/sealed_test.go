@@ -126,6 +126,22 @@ func TestOnlyPopsNeedTheBlocksNearTheEnds(t *testing.T) {
 	}
 }
 
+// Such a read cannot be sent back, so a leader must be able to refuse it for a lost block.
+func TestAReadThatStaysInTheLogNeedsBlocks(t *testing.T) {
+	m := sealedQueue(t, 100)
+	needs := func(cmd kv.Command) []*cold.Fetch { return m.Store.Values().Needs(nil, cmd.Append(nil), 1<<30) }
+	transaction := func(first, second string) kv.Command {
+		return kv.Command{Args: kv.TransactionArgs(nil, nil, [][][]byte{args(t, first), args(t, second)})}
+	}
+	for _, read := range []string{"LINDEX q 50", "LRANGE q 0 -1"} {
+		require.NotEmpty(t, needs(transaction(read, "INCR n")), read)
+		require.NotEmpty(t, needs(kv.Command{Args: args(t, read), Session: kv.NewSessionID(1, 1), Seq: 1}), read)
+		require.Empty(t, needs(transaction(read, "GET n")), read)
+		require.Empty(t, m.needs(read), read)
+	}
+	require.Empty(t, needs(transaction("LLEN q", "LPUSH q x")))
+}
+
 func TestADamagedBlockReturnsFromAPeer(t *testing.T) {
 	const jobs, damagedJob = 24_000, 12_000 // it is near no end
 	m, peer := sealedQueue(t, 0), sealedQueue(t, 0)

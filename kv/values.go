@@ -199,6 +199,8 @@ type declared struct {
 	yield func(keyspace.Item) bool
 	left  int // look-ups
 	walks *walkQuota
+	// staysInLog says that the reads of the command cannot be sent back, because it also writes or belongs to a session.
+	staysInLog bool
 }
 
 // running visits the outermost command that is running.
@@ -226,6 +228,7 @@ func (d *declared) encoded(cmd *Command, body []byte) {
 	}
 	defer cmd.Release()
 	if cmd.Decode(body, release.Current) == nil {
+		d.staysInLog = cmd.Session.IsValid() && cmd.Owner != OwnedByProxy
 		d.arguments(&d.store.space.DBs[cmd.DB], cmd.Args)
 	}
 }
@@ -258,6 +261,7 @@ func (d *declared) arguments(db *keyspace.Database, args [][]byte) {
 	}
 	var a exec.Request
 	if a.AdmitAs(commands, r.Spec, args, nil) == "" {
+		d.staysInLog = d.staysInLog || a.Write
 		d.transaction(db, a.Transaction)
 	}
 }
@@ -338,7 +342,7 @@ func (d *declared) keys(db *keyspace.Database, spec *Spec, args [][]byte) {
 		needed := loads || compares && it.Kind() != TypeString || indexes.Hold(db.Number, it)
 		if it.IsSealed() {
 			isTarget := spec.Flags&command.Moves != 0 && i > spec.FirstKey
-			needed = command.OpensBlocks(spec) && !isTarget
+			needed = command.OpensBlocks(spec) && !isTarget || d.staysInLog && command.ReadsBlocks(spec)
 		}
 		if needed {
 			d.visit(it)

@@ -121,6 +121,8 @@ func TestLostBlockStopsOnlyThePopsOfItsList(t *testing.T) {
 					require.Contains(t, g.dial(i).do("RPOP q"), "-IOERR ")
 					require.Equal(t, "OK", g.dial(i).do("SET other value"))
 				}
+				read := fmt.Sprint("LINDEX q ", taken-lost-1)
+				require.Contains(t, g.dialLeader().pipeline("MULTI", "INCR n", read, "EXEC")[3], "-IOERR not executed")
 				require.Equal(t, []string{"q"}, g.valueStatus(g.leader()).LostKeys)
 				require.Equal(t, []string{"1", "1"}, c.pipeline("DEL q", "LPUSH q job"))
 				require.Equal(t, "job", c.text("RPOP q"))

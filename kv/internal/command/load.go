@@ -93,6 +93,9 @@ func OpensBlocks(s *Spec) bool {
 	return s.RunsScript() || s.Flags&(TakesSealed|Write) == TakesSealed|Write && !isPush
 }
 
+// ReadsBlocks reports whether a read returns elements of a sealed list, which may lie in any block.
+func ReadsBlocks(s *Spec) bool { return s.Flags&(TakesSealed|ReadOnly|Fast) == TakesSealed|ReadOnly }
+
 // LoadsValues reports whether a command is likely to open the values of its keys.
 func LoadsValues(s *Spec, args [][]byte) bool {
 	return s.Flags&(KeysOnly|DropsValues) == 0 || s.Flags&ReturnsOld != 0 && s.reply.values(args) > 0
