@@ -22,9 +22,9 @@ import (
 
 func jobNumber(i int) string { return fmt.Sprintf("job%05d", i) + strings.Repeat(".", 90) }
 
-func (m diskMachine) push(key string, from, to int) {
+func (m diskMachine) push(from, to int) {
 	for i := from; i < to; i++ {
-		m.Expect("LPUSH "+key+" "+jobNumber(i), ":")
+		m.Expect("LPUSH q "+jobNumber(i), ":")
 	}
 }
 
@@ -33,7 +33,7 @@ func sealedQueue(t *testing.T, jobs int) diskMachine {
 	t.Helper()
 	m := withDisk(kvtest.New(t))
 	m.Expect("DISKV.SETTINGS list-spill-bytes 4kb", "OK")
-	m.push("q", 0, jobs)
+	m.push(0, jobs)
 	m.spill()
 	return m
 }
@@ -45,7 +45,7 @@ func (m diskMachine) needs(line string) []*cold.Fetch {
 func TestABacklogExceedsTheMemoryAndDrainsInOrder(t *testing.T) {
 	m := sealedQueue(t, 0)
 	m.Store.LimitMemory(40_000)
-	m.push("q", 0, 2000)
+	m.push(0, 2000)
 	m.spill()
 	require.Greater(t, m.stats().ColdBytes, int64(195_000))
 	described := m.Store.DescribeKey(0, []byte("q"))
@@ -66,7 +66,7 @@ func TestSealingNeedsBothSettings(t *testing.T) {
 		m := diskMachine{Machine: kvtest.New(t)}
 		m.Store.RaiseLevel(release.Current)
 		m.Expect("DISKV.SETTINGS "+settings, "OK")
-		m.push("q", 0, 100)
+		m.push(0, 100)
 		m.Expect("LREM q 0 "+jobNumber(50), "1")
 	}
 }
@@ -74,7 +74,7 @@ func TestSealingNeedsBothSettings(t *testing.T) {
 func TestTrimsRelieveAFullGroup(t *testing.T) {
 	m := diskMachine{Machine: kvtest.New(t)}
 	m.Store.RaiseLevel(release.Current)
-	m.push("q", 0, 12_000)
+	m.push(0, 12_000)
 	m.Store.LimitMemory(m.Store.Memory() - 100_000)
 	m.Expect("DISKV.SETTINGS values-on-disk yes list-spill-bytes 64kb", "OK", "SET k v", "OOM")
 	m.Expect("LTRIM q 0 -1", "OK")
@@ -147,7 +147,7 @@ func TestADamagedBlockReturnsFromAPeer(t *testing.T) {
 	m, peer := sealedQueue(t, 0), sealedQueue(t, 0)
 	for _, member := range []diskMachine{m, peer} {
 		member.Expect("DISKV.SETTINGS list-spill-bytes 64kb", "OK")
-		member.push("q", 0, jobs)
+		member.push(0, jobs)
 		member.spill()
 	}
 	isDamaged := func(f *cold.Fetch) bool {
@@ -214,11 +214,11 @@ func TestARestoreSpillsEachBlockAsItArrives(t *testing.T) {
 
 func TestASpillLeavesABlockThatHasTakenThePlaceOfAnother(t *testing.T) {
 	m := sealedQueue(t, 0)
-	m.push("q", 0, 100)
+	m.push(0, 100)
 	s := m.Store.Values().Spill()
 	s.Work()
 	m.Expect("DEL q", "1")
-	m.push("q", 100, 200)
+	m.push(100, 200)
 	finishSpill(s)
 	for i := range 100 {
 		m.Expect("RPOP q", jobNumber(100+i))
@@ -263,7 +263,7 @@ func TestABacklogMovesAsAPlainList(t *testing.T) {
 	from.Take(c[1], c[0])
 	to.Take(c[1], c[0])
 	from.Expect("DISKV.SETTINGS list-spill-bytes 4kb", "OK")
-	from.push("q", 0, 1000)
+	from.push(0, 1000)
 	want := from.Store.Image().DataDigest()
 	for _, size := range from.Store.Shards().Sizes() {
 		require.Equal(t, size.Whole, size.Resident, "the receiver needs the memory for all of it")

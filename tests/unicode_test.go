@@ -47,6 +47,7 @@ var caseUsers = map[string]int{
 	"internal/redis/valkeyjson/valkeyjson.go": 6,
 	"kv/admission.go":                         1,
 	"kv/internal/scripting/commands.go":       1,
+	"kv/internal/command/load.go":             1,
 	"kv/internal/command/permission.go":       2,
 	"kv/internal/command/spec.go":             1,
 	"kv/internal/command/syntax.go":           2,

@@ -52,8 +52,7 @@ func (q *jobQueue) push(t *testing.T) error {
 func (q *jobQueue) pop(t *testing.T) {
 	t.Helper()
 	v, err := q.do(t, "RPOP", q.key)
-	assert.NoError(t, err)
-	assert.Equal(t, numberedJob(q.popped), string(v.Str))
+	assert.Equal(t, numberedJob(q.popped), string(v.Str), "error: %v", err)
 	q.popped++
 }
 

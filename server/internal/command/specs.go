@@ -83,4 +83,4 @@ var Shards = &kv.Spec{
 // Top is DISKV.TOP.
 var Top = &kv.Spec{Name: "diskv.top", Arity: -1, Flags: kv.Admin | kv.Loading | kv.Stale | kv.NoMulti | kv.NoScript, Group: "diskv", Since: "0.7.0",
 	Complexity: "O(N) where N is the number of clients",
-	Syntax:     "[KEYS | LIST db key]", Summary: "Returns the busiest programs and keys as JSON. KEYS adds the largest prefixes and queues, and LIST describes one list."}
+	Syntax:     "[KEYS|LIST:(#db key)]", Summary: "Returns the busiest programs and keys as JSON. KEYS adds the largest prefixes and queues, and LIST describes one list."}
