@@ -34,10 +34,12 @@ func TestALongListTakesTheJobsOfWorkers(t *testing.T) {
 		{"RPUSH", "queue:a", `{"jid":"1","enqueued_at":1}`},
 		transactionOf(strings.Fields("SADD queues a"), []string{"LPUSH", "queue:a", `{"retry_count":0}`}),
 		{"LPUSH", "queue:a", `{"delivery_tag":"1","redelivered":true}`},
+		{"LPUSH", "queue:a", `{"parent_id": "7", "delivery_tag": "1"}`},
 	} {
 		require.NotContains(t, m.log(words...), "OOM", "%q", words)
 	}
-	m.Expect("LLEN queue:a", "305")
+	m.Expect("LLEN queue:a", "306")
+	require.Contains(t, m.log("LPUSH", "queue:a", `{"parent_id": null, "delivery_tag": "1"}`), verdict.LongList)
 }
 
 func TestTheLimitOnListsFollowsDatabasesAndExpiry(t *testing.T) {

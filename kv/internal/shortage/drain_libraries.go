@@ -55,6 +55,13 @@ func returnsCeleryTask(spec *command.Spec, args [][]byte) bool {
 	return task.field("redelivered") != nil || len(retries) > 0 && '1' <= retries[0] && retries[0] <= '9'
 }
 
+// continuesCeleryTask reports whether a push comes from a running task, such as the next step of a chain. Its worker has acknowledged
+// that task, and does not repeat the push. Only max-list-bytes asks, because such pushes can grow without a bound.
+func continuesCeleryTask(args [][]byte) bool {
+	task := job(args[2])
+	return len(args) == 3 && task.field("delivery_tag") != nil && bytes.HasPrefix(task.field("parent_id"), []byte(`"`))
+}
+
 // returnsSidekiqJob reports whether a command keeps a job that has failed, or that a shutdown has interrupted. Producers use LPUSH.
 func returnsSidekiqJob(spec *command.Spec, args [][]byte) bool {
 	switch spec.Name {

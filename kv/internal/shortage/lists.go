@@ -10,7 +10,7 @@ import (
 
 // When the workers of a queue stop, its producers fill the memory or the disk, and then every client of the group is refused.
 // So max-list-bytes refuses only the pushes to that list. It must not refuse a job that has already left another key, or
-// the job would be lost. So moves pass, and the second steps of drain_libraries.go. Scripts pass too, because workers push in them.
+// the job would be lost. So moves pass, and the pushes of workers that drain_libraries.go knows. Scripts pass too, because workers push in them.
 
 // Lists is the limit on the lists of some databases.
 type Lists struct {
@@ -49,7 +49,7 @@ func (l *Lists) refusePush(db *keyspace.Database, spec *command.Spec, args [][]b
 		return false
 	}
 	expired := it.Expiry() != 0 && it.Expiry() <= l.Now
-	return !expired && !isSecondStep(spec, args)
+	return !expired && !isSecondStep(spec, args) && !continuesCeleryTask(args)
 }
 
 func isPush(spec *command.Spec) bool {
