@@ -175,9 +175,10 @@ func groupName(id shard.GroupID) string {
 	return fmt.Sprint("group ", id)
 }
 
-// data returns a demand in the terms of an import.
+// data returns a demand in the terms of an import. The draft of a killed run lowers only the peak, and no value is spared whole.
 func (d demand) data() *importer.Report {
-	return &importer.Report{Memory: d.peak, Sparable: min(max(d.sparable, 0), d.peak)}
+	const leastResidentShare = 256
+	return &importer.Report{Memory: d.peak, Sparable: min(max(d.sparable, 0), d.peak-d.peak/leastResidentShare)}
 }
 
 // unevicted returns the bytes of such data that a cache takes before it evicts.
