@@ -128,7 +128,11 @@ func TestSealedListsAnswerLikePlainOnes(t *testing.T) {
 			}
 			s.hot.store = copyOf(t, s.hot.store)
 			s.cold.store.Values().OnMiss(s.await)
-			for range 400 {
+			for step := range 400 {
+				if round == 3 && step == 300 { // trims then unseal
+					s.apply(args(t, "DISKV.SETTINGS list-spill-bytes 0"))
+					s.plain.Begin(s.plain.Slot()+1, s.now)
+				}
 				s.step()
 			}
 			require.Equal(t, s.hot.store.Digest(), s.cold.store.Digest())

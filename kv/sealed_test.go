@@ -71,6 +71,31 @@ func TestSealingNeedsBothSettings(t *testing.T) {
 	}
 }
 
+func TestAListOfTakenJobsStaysPlain(t *testing.T) {
+	m := sealedQueue(t, 200)
+	for i := range 200 {
+		m.Expect("BLMOVE q taken RIGHT LEFT 0", jobNumber(i))
+	}
+	m.Expect("LREM taken 1 "+jobNumber(100), "1")
+}
+
+func TestTrimsUnsealAListOnceSealingIsOff(t *testing.T) {
+	for _, off := range []string{"list-spill-bytes 0", "values-on-disk no"} {
+		m := sealedQueue(t, 0)
+		m.Expect("DISKV.SETTINGS list-spill-bytes 256kb", "OK")
+		for range 50 {
+			m.Expect("RPUSH q "+strings.Repeat(jobNumber(0)+" ", 300), ":")
+		}
+		m.spill()
+		m.Expect("DISKV.SETTINGS "+off, "OK", "RPUSH q last", "15001")
+		m.Store.LimitMemory(1)
+		require.Zero(t, m.reads(func() { m.Expect("LTRIM q 0 -1", "OK") }), "the memory is full")
+		m.Store.LimitMemory(0)
+		m.Expect("LTRIM q 0 -1", "OK", "LPOS q last", "ERR not executed", "LTRIM q 0 -1", "OK", "LPOS q last", "15000")
+		kv.RequireSpillable(t, m.Store)
+	}
+}
+
 func TestTrimsRelieveAFullGroup(t *testing.T) {
 	m := diskMachine{Machine: kvtest.New(t)}
 	m.Store.RaiseLevel(release.Current)

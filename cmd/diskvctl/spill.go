@@ -51,7 +51,7 @@ Producers and workers may go on meanwhile. It is safe to interrupt and to repeat
 
 It sets values-on-disk yes in the group of the key, and list-spill-bytes unless that is set:
 8 MiB, or less in a very small group. From then on, large values move to disk too, and so does
-each list above that size when it gets a push. Until such a list is short again, it refuses
+each list above that size when it gets a push. Until such a list is nearly empty, it refuses
 ` + health.LostCommands + `. Sidekiq and Celery run their jobs without these.
 BullMQ needs LREM and LPOS, so do not use this in a group with long queues of BullMQ.
 
@@ -203,7 +203,7 @@ func (s *spilling) report(ctx context.Context, l *top.List, threshold int64) err
 		s.Printf("the group has values-on-disk yes and %s %d\n", spillSetting, threshold)
 		s.Printf("the list %s has %s: %s go to disk, and %s stay in memory\n",
 			health.NameOfList(l), cli.Count(int(l.Length), "element"), bytesize.Format(l.Sealed), bytesize.Format(l.Plain()))
-		s.Printf("until they are short again, lists above %s refuse %s\n", bytesize.Format(threshold), health.LostCommands)
+		s.Printf("until they are nearly empty, lists above %s refuse %s\n", bytesize.Format(threshold), health.LostCommands)
 		if !refusing {
 			s.Printf("the group takes writes\n")
 		}

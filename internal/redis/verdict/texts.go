@@ -71,7 +71,7 @@ const (
 	ScriptAbortedFormat = "ERR not executed: %v; nothing has changed"
 	ClosesWayBackFormat = "ERR not executed: %s would close the way back, because the old primary lacks %v: end the move with diskvctl migrate finish first"
 	SealedListFormat    = "ERR not executed: %s needs the whole list, but list-spill-bytes has moved its middle to disk: " +
-		"until the list is short again, use pushes, pops, LMOVE, LLEN, LINDEX, LRANGE or LTRIM"
+		"use pushes, pops, LMOVE, LLEN, LINDEX, LRANGE or LTRIM, or see docs/backlog.md for the way back"
 	UploadIncomplete = "ERR not executed: the group has dropped the pieces of this large command; send it again"
 	UploadGivenUp    = "ERR not executed: its member has given up this large command"
 	Uncountable      = "ERR not executed: the script publishes to another channel in each run, and there are too many subscribed channels " +

@@ -30,7 +30,7 @@ type Budget struct {
 	unused      int    // withheld or abandoned
 	Appended    []byte // the key of the last change, if that was an APPEND
 	Flushes     int    // of the command so far
-	Sealed      int    // bytes of lists that it has sealed, minus those of the arguments of these writes
+	Sealed      int    // bytes of lists that it has sealed or unsealed, minus those of the arguments of these writes
 	Vacated     uint64 // a bit for each database that one of them has emptied
 	Refusal     string // replaces the error about the exceeded work
 

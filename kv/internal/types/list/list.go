@@ -389,6 +389,7 @@ func ltrim(c *command.Call) {
 	} else {
 		l.drop(atTail, l.Count()-to)
 		l.drop(atHead, from)
+		l.unseal()
 	}
 	l.Changed = l.Existed // as in Redis, even if all elements stay
 	l.saveGrown("ltrim")

@@ -2,7 +2,9 @@ package list
 
 import (
 	"diskv/internal/data/seq"
+	"diskv/internal/state/cold"
 	"diskv/kv/internal/blocks"
+	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/work"
@@ -17,6 +19,8 @@ import (
 const (
 	// sealedAtOnce is the number of blocks that a command, transaction or script seals beyond the size of its own pushes.
 	sealedAtOnce = 16
+	// unsealedAtOnce is the size in bytes after which it stops opening blocks that it does not need.
+	unsealedAtOnce = 1 << 20
 	// sealingWork is the work that must be left for the next block. It exceeds the price of any block.
 	sealingWork = 4 << 20
 )
@@ -36,6 +40,9 @@ func (l *list) seal() {
 	if c.Settings.ValuesOnDisk == 0 || c.FromSource || int64(sealed.Size()) <= c.Settings.ListSpillBytes {
 		return
 	}
+	if sealed.Blocks == 0 && c.Spec.Flags&command.Moves != 0 { // workers move their jobs to such a list, and acknowledge them with LREM
+		return
+	}
 	for _, arg := range c.Args[2:] {
 		c.Budget.Sealed -= seq.SizeOf(len(arg), 0)
 	}
@@ -51,6 +58,22 @@ func (l *list) seal() {
 		}
 	}
 	l.SetSealed(&sealed)
+}
+
+// unseal opens some blocks of a list whose group has turned sealing off, while the memory allows it. So repeated trims
+// are the way back to a plain list.
+func (l *list) unseal() {
+	c := l.C
+	if c.Settings.ListSpillBytes != 0 && c.Settings.ValuesOnDisk != 0 || c.Env.Full(-unsealedAtOnce) {
+		return
+	}
+	for l.Blocks != nil && c.Budget.Sealed < unsealedAtOnce && c.Budget.Left >= sealingWork && c.Budget.Spare() >= 2*cold.MaxValue {
+		before := l.Blocks.Bytes
+		if going := l.openBlock(atHead); !going || l.Blocks == nil {
+			return
+		}
+		c.Budget.Sealed += before - l.Blocks.Bytes
+	}
 }
 
 // pay spends the work for the last edit of the blocks, which has copied some bytes.
