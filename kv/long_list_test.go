@@ -35,11 +35,22 @@ func TestALongListTakesTheJobsOfWorkers(t *testing.T) {
 		transactionOf(strings.Fields("SADD queues a"), []string{"LPUSH", "queue:a", `{"retry_count":0}`}),
 		{"LPUSH", "queue:a", `{"delivery_tag":"1","redelivered":true}`},
 		{"LPUSH", "queue:a", `{"parent_id": "7", "delivery_tag": "1"}`},
+		{"LPUSH", "queue:a", `{"headers": {}, "delivery_tag": "1"}`},
+		{"LPUSH", "queue:a", `{"body": "` + strings.Repeat("x", 2<<20) + `", "retries": 1, "parent_id": null, "delivery_tag": "1"}`},
+		{"LPUSH", "queue:a", `{"created_at":1700000000.000,"enqueued_at":1700000000.1}`},
+		{"LPUSH", "queue:a", `{"created_at":1700000003000,"enqueued_at":1700000000000}`},
 	} {
 		require.NotContains(t, m.log(words...), "OOM", "%q", words)
 	}
-	m.Expect("LLEN queue:a", "306")
-	require.Contains(t, m.log("LPUSH", "queue:a", `{"parent_id": null, "delivery_tag": "1"}`), verdict.LongList)
+	m.Expect("LLEN queue:a", "310")
+	bulk := `{"created_at":1700000000000,"enqueued_at":1700000000050}`
+	for _, jobs := range [][]string{
+		{`{"retries": 0, "parent_id": null, "delivery_tag": "1"}`},
+		{`{"created_at":1700000000.0001,"enqueued_at":1700000000.0012}`},
+		{bulk, bulk},
+	} {
+		require.Contains(t, m.log(append([]string{"LPUSH", "queue:a"}, jobs...)...), verdict.LongList, "%q", jobs)
+	}
 }
 
 func TestTheLimitOnListsFollowsDatabasesAndExpiry(t *testing.T) {

@@ -55,13 +55,6 @@ func returnsCeleryTask(spec *command.Spec, args [][]byte) bool {
 	return task.field("redelivered") != nil || len(retries) > 0 && '1' <= retries[0] && retries[0] <= '9'
 }
 
-// continuesCeleryTask reports whether a push comes from a running task, such as the next step of a chain. Its worker has acknowledged
-// that task, and does not repeat the push. Only max-list-bytes asks, because such pushes can grow without a bound.
-func continuesCeleryTask(args [][]byte) bool {
-	task := job(args[2])
-	return len(args) == 3 && task.field("delivery_tag") != nil && bytes.HasPrefix(task.field("parent_id"), []byte(`"`))
-}
-
 // returnsSidekiqJob reports whether a command keeps a job that has failed, or that a shutdown has interrupted. Producers use LPUSH.
 func returnsSidekiqJob(spec *command.Spec, args [][]byte) bool {
 	switch spec.Name {
@@ -98,10 +91,12 @@ func isBullMQStalledCheck(spec *command.Spec, args [][]byte) bool {
 // job is the JSON of a job of Sidekiq, or of a task of Celery.
 type job []byte
 
+// searchedBytes bounds the time of a search in a job, for which nobody pays.
+const searchedBytes = 1 << 20
+
 // field returns the text behind the last key of a name, or nil. The job's own fields follow those in its arguments.
 func (j job) field(name string) []byte {
-	const longest = 1 << 20 // bounds the time of the search, for which nobody pays
-	if len(j) > longest {
+	if len(j) > searchedBytes {
 		return nil
 	}
 	key := []byte(`"` + name + `":`)

@@ -1,6 +1,8 @@
 package shortage
 
 import (
+	"bytes"
+
 	"diskv/internal/redis/resp"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
@@ -10,7 +12,7 @@ import (
 
 // When the workers of a queue stop, its producers fill the memory or the disk, and then every client of the group is refused.
 // So max-list-bytes refuses only the pushes to that list. It must not refuse a job that has already left another key, or
-// the job would be lost. So moves pass, and the pushes of workers that drain_libraries.go knows. Scripts pass too, because workers push in them.
+// the job would be lost. So moves pass, and each job of Sidekiq or Celery that may come from a worker. Scripts pass too, because workers push in them.
 
 // Lists is the limit on the lists of some databases.
 type Lists struct {
@@ -49,7 +51,28 @@ func (l *Lists) refusePush(db *keyspace.Database, spec *command.Spec, args [][]b
 		return false
 	}
 	expired := it.Expiry() != 0 && it.Expiry() <= l.Now
-	return !expired && !isSecondStep(spec, args) && !continuesCeleryTask(args)
+	return !expired && !mayComeFromWorker(spec, args)
+}
+
+// producerMillis bounds the time from the creation of a job of Sidekiq to its push by the producer. It belongs to the log format.
+const producerMillis = 10
+
+// mayComeFromWorker reports whether a push may have the only copy of a job. Unlike the reserve of drain.go, the limit protects
+// no memory, so it can afford to pass whatever is in doubt. A job has its own fields at its end.
+func mayComeFromWorker(spec *command.Spec, args [][]byte) bool {
+	j := job(args[2][max(len(args[2])-searchedBytes, 0):])
+	switch {
+	case j.field("delivery_tag") != nil: // only protocol 2 of Celery tells that no task has sent it
+		startsWork := bytes.HasPrefix(j.field("parent_id"), []byte("null"))
+		return !startsWork || returnsCeleryTask(spec, [][]byte{args[0], args[1], j})
+	case !isSidekiqQueue(args[1]):
+		return false
+	case spec.Name == "rpush":
+		return returnsSidekiqJob(spec, [][]byte{args[0], args[1], j})
+	}
+	created, enqueued := j.millis("created_at"), j.millis("enqueued_at")
+	isFresh := created <= enqueued && enqueued < created+producerMillis // the clock of the scheduler may be behind that of the producer
+	return len(args) == 3 && (j.failed() || !isFresh)
 }
 
 func isPush(spec *command.Spec) bool {
