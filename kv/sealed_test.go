@@ -76,7 +76,7 @@ func TestAListOfTakenJobsStaysPlain(t *testing.T) {
 	for i := range 200 {
 		m.Expect("BLMOVE q taken RIGHT LEFT 0", jobNumber(i))
 	}
-	m.Expect("LREM taken 1 "+jobNumber(100), "1")
+	m.Expect("LTRIM taken 0 9999", "OK", "LREM taken 1 "+jobNumber(100), "1")
 }
 
 func TestTrimsUnsealAListOnceSealingIsOff(t *testing.T) {

@@ -218,4 +218,4 @@ func (j *judge) clusterValues(c *Cluster) {
 }
 
 // keepLists follows the advice to delete a key with a lost value, which may be one block of a backlog.
-const keepLists = "To keep the rest of a long list, stop all members, and run diskvlog repair on one of them instead. "
+const keepLists = "To keep the rest of a long list, follow docs/troubleshooting.md#a-lost-part-of-a-long-list instead. "

@@ -78,7 +78,7 @@ const (
 		"to count them all: pass the channel as an argument"
 	// ValueLostFormat takes a DamageError of package cold: `the value of key "k" is damaged at offset 0 of value file ...`.
 	ValueLostFormat = "IOERR not executed: %v: SET or DEL the key (after FT.DROPINDEX, if an index has it), " +
-		"drop the value with diskvlog repair, which keeps the rest of a long list, or restore a backup"
+		"drop it with diskvlog repair, or restore a backup; diskvctl status says how to keep the rest of a long list"
 )
 
 // A pipeline has failed in part. These errors invite no retry, because a library would repeat its other writes too.

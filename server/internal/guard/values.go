@@ -65,7 +65,7 @@ func (g *Guard) awaitValues(ctx context.Context, patience time.Duration, interru
 		case s.ValueDamage == "":
 			return nil
 		case time.Since(s.FoundAt) >= patience:
-			return fmt.Errorf("%s; it is not repaired yet: diskvctl status lists the keys that no member has intact: SET or DEL them", s.ValueDamage)
+			return fmt.Errorf("%s; it is not repaired yet: diskvctl status lists the keys that no member has intact: SET or DEL them, unless one is a long list", s.ValueDamage)
 		case interrupts != nil && interrupts():
 			return errInterrupted
 		}

@@ -40,7 +40,7 @@ func (l *list) seal() {
 	if c.Settings.ValuesOnDisk == 0 || c.FromSource || int64(sealed.Size()) <= c.Settings.ListSpillBytes {
 		return
 	}
-	if sealed.Blocks == 0 && c.Spec.Flags&command.Moves != 0 { // workers move their jobs to such a list, and acknowledge them with LREM
+	if sealed.Blocks == 0 && !beginsSealing(c) {
 		return
 	}
 	for _, arg := range c.Args[2:] {
@@ -58,6 +58,15 @@ func (l *list) seal() {
 		}
 	}
 	l.SetSealed(&sealed)
+}
+
+// beginsSealing reports whether a write may give a plain list its first block: a push, or the LTRIM key 0 -1 of diskvctl spill.
+// Workers move their jobs to a list and acknowledge them with LREM, so a move may not.
+func beginsSealing(c *command.Call) bool {
+	if c.Spec.Name == "ltrim" {
+		return string(c.Args[2]) == "0" && string(c.Args[3]) == "-1"
+	}
+	return c.Spec.Flags&command.Moves == 0
 }
 
 // unseal opens some blocks of a list whose group has turned sealing off, while the memory allows it. So repeated trims
