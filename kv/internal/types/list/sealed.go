@@ -2,7 +2,6 @@ package list
 
 import (
 	"diskv/internal/data/seq"
-	"diskv/internal/state/cold"
 	"diskv/kv/internal/blocks"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
@@ -21,6 +20,8 @@ const (
 	sealedAtOnce = 16
 	// unsealedAtOnce is the size in bytes after which it stops opening blocks that it does not need.
 	unsealedAtOnce = 1 << 20
+	// unsealingMemory is the working memory that must be left for the next of these. It exceeds the size of any block.
+	unsealingMemory = 2 << 20
 	// sealingWork is the work that must be left for the next block. It exceeds the price of any block.
 	sealingWork = 4 << 20
 )
@@ -76,7 +77,7 @@ func (l *list) unseal() {
 	if c.Settings.ListSpillBytes != 0 && c.Settings.ValuesOnDisk != 0 || c.Env.Full(-unsealedAtOnce) {
 		return
 	}
-	for l.Blocks != nil && c.Budget.Sealed < unsealedAtOnce && c.Budget.Left >= sealingWork && c.Budget.Spare() >= 2*cold.MaxValue {
+	for l.Blocks != nil && c.Budget.Sealed < unsealedAtOnce && c.Budget.Left >= sealingWork && c.Budget.Spare() >= unsealingMemory {
 		before := l.Blocks.Bytes
 		if going := l.openBlock(atHead); !going || l.Blocks == nil {
 			return
