@@ -89,7 +89,9 @@ func (m *Image) valueDigest(it keyspace.Item) []byte {
 		for element := range v.ListElements(false) {
 			h.Write(seq.Entry{Key: element}.Append(nil))
 		}
-		m.failure = cmp.Or(m.failure, v.Err())
+		if err := v.Err(); err != nil {
+			m.failure = err
+		}
 	default:
 		for _, e := range v.Entries.Forward(0, v.Entries.Len()) {
 			h.Write(e.Append(nil))

@@ -31,7 +31,7 @@ func backlogNode(t *testing.T, logged ...string) (g *inproc.Group, dir string) {
 		}
 		g.Do(0, push...)
 	}
-	g.Save(0)
+	g.SaveAllCold(0)
 	for _, line := range logged {
 		g.Do(0, strings.Fields(line)...)
 	}
@@ -112,7 +112,7 @@ func TestRepairKeepsTheIntactTwinsOfADamagedBlock(t *testing.T) {
 		g := inproc.Start(t, 1, inproc.Spilling)
 		g.Do(0, strings.Fields("CONFIG SET values-on-disk yes list-spill-bytes 64kb")...)
 		g.Do(0, append([]string{"RPUSH", "q"}, slices.Repeat([]string{inproc.ColdValue("job")}, backlogJobs)...)...)
-		g.Save(0)
+		g.SaveAllCold(0)
 		g.Stop(0)
 		g.RotValue(0, "job")
 		report := output(t, cli.ExitOK, "repair", g.Options[0].Dir, "--drop-damaged-values")
