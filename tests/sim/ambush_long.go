@@ -158,8 +158,9 @@ func (w *group) runLongCommandAlone() {
 	for _, q := range requests {
 		// A slow follower may need a snapshot after the command. diskvd forwards while a member lags.
 		lags := q.outcome == replica.NotLeader && q.at != leader && max(q.at.congested, q.at.installed) > began
-		// If that snapshot does not fit on its disk, it starts anew, which closes its connections.
-		disconnected := q.outcome == 0 && q.at != leader && q.at.madeRoom > began
+		// If that snapshot does not fit on its disk, it starts anew, which closes its connections. A request may time out
+		// before that, while the member waits for the group's permission.
+		disconnected := (q.outcome == 0 || q.outcome == replica.Unknown) && q.at != leader && q.at.madeRoom > began
 		if q.outcome != replica.Done && q.outcome != replica.Overloaded && !lags && !disconnected {
 			w.fail("member %d answers %v with the outcome %d, because of a long command", q.at.id, q.op, q.outcome)
 		}

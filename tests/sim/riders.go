@@ -123,11 +123,18 @@ func (m *machine) checkCarrier(command []byte) {
 func (c *checker) checkRiders(q *request, r replica.Reply) {
 	switch {
 	case !slices.ContainsFunc(q.riders, func(r *rider) bool { return r.slot == 0 }), sentBack(r.Data):
+	case wrongShard(r.Data) && q.followsSentBack():
 	case r.Outcome == replica.Done && q.executed:
 		c.w.fail("member %d has executed %v without its riders", q.at.id, q.op)
 	case r.Outcome == replica.Done && q.slot != 0:
 		c.w.mark("members: rider lost to a snapshot")
 	}
+}
+
+// followsSentBack reports whether the store has sent back an earlier write of the pipeline. It then runs no later one, but may name its shard.
+func (q *request) followsSentBack() bool {
+	earlier := q.pipe.requests[:slices.Index(q.pipe.requests, q)]
+	return slices.ContainsFunc(earlier, func(e *request) bool { return sentBack([]byte(e.op.outcome)) })
 }
 
 // place returns the instant in the history at which a rider has run. ok is false if its carrier has not run there.
