@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -135,14 +136,24 @@ func (a *app) printMove(s migrate.Status) error {
 	if s.Guarded {
 		refused = "the writes that the old primary could not load (--keep-way-back)"
 	}
-	var rows [][]string
-	for _, row := range [][]string{
-		{"phase", s.Phase}, {"writes", s.Writes}, {"refuses", refused}, {"source", s.Source}, {"sentinels", strings.Join(s.Sentinels, ", ")},
-		{"link", s.Link}, {"problem", s.Problem}, {"next", s.Next},
-	} {
-		if row[1] != "" {
-			rows = append(rows, row)
-		}
-	}
+	rows := slices.Concat([][]string{
+		{"phase", s.Phase}, {"writes", s.Writes}, {"refuses", refused}, {"source", s.Source}, {"sentinels", strings.Join(s.Sentinels, ", ")}, {"link", s.Link},
+	}, clientRows(s), [][]string{{"problem", s.Problem}, {"next", s.Next}})
+	rows = slices.DeleteFunc(rows, func(row []string) bool { return row[1] == "" })
 	return a.Result(s, func() { a.Table(nil, rows) })
+}
+
+// clientRows describes who uses the source.
+func clientRows(s migrate.Status) (rows [][]string) {
+	const most = 20
+	if s.Proxied > 0 {
+		rows = append(rows, []string{"by proxy", cli.Count(s.Proxied, "connection")})
+	}
+	for _, c := range s.Direct[:min(len(s.Direct), most)] {
+		rows = append(rows, []string{"direct", c.String()})
+	}
+	if len(s.Direct) > most {
+		rows = append(rows, []string{"direct", fmt.Sprintf("%d more, which --json lists", len(s.Direct)-most)})
+	}
+	return rows
 }

@@ -55,6 +55,7 @@ func proxyCommand(frame *frame) *cobra.Command {
 connections, and each write runs exactly once. Connect with the default settings of any Redis library.
 
 The proxy stores nothing, and has no password: the application logs in as it would at a member.
+Between diskvctl migrate start and switch, it passes the commands on to Redis.
 It serves a single group, and no sharded cluster. On SIGTERM it finishes the commands in flight.`,
 		Example: "  diskvd proxy --members 10.0.0.1:7379,10.0.0.2:7379,10.0.0.3:7379",
 	}
@@ -68,6 +69,9 @@ It serves a single group, and no sharded cluster. On SIGTERM it finishes the com
 	f.StringVar(&o.tlsFiles.CA, "tls-ca-file", "", "PEM `file` with the CA certificates of the members (default: those of the system)")
 	f.StringVar(&o.tlsFiles.Cert, "tls-cert-file", "", "PEM `file` with a client certificate, for members with --tls-auth-clients")
 	f.StringVar(&o.tlsFiles.Key, "tls-key-file", "", "PEM `file` with the key of that certificate")
+	f.StringVar(&o.SourceTLS.CA, "source-ca-file", "", "PEM `file` with the CA certificates of the Redis of a move (default: --tls-ca-file)")
+	f.StringVar(&o.SourceTLS.Cert, "source-cert-file", "", "PEM `file` with the certificate for that Redis (default: --tls-cert-file)")
+	f.StringVar(&o.SourceTLS.Key, "source-key-file", "", "PEM `file` with the key of that certificate")
 	f.DurationVar(&o.Patience, "max-wait", proxy.DefaultPatience, "`duration` for which commands wait for a group that is down, before they get an error")
 	f.BoolVar(&o.CloseOnGap, "close-on-gap", true, "close the connection of a subscriber that may have missed messages")
 	f.IntVar(&o.MaxClients, "max-clients", sidecar.DefaultMaxClients, "maximum `number` of client connections")
@@ -108,6 +112,9 @@ func (o *proxyOptions) complete() (err error) {
 	}
 	o.mode, err = parseSocketMode(o.socketMode, network == "unix" && address[0] != '@')
 	if err != nil {
+		return err
+	}
+	if _, err := o.SourceTLS.LoadUpstream(nil); err != nil {
 		return err
 	}
 	if o.tls || o.tlsFiles != (certs.Files{}) {

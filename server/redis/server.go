@@ -272,7 +272,7 @@ func (srv *Server) eachSecond() {
 // role learns it by itself. Clients of a cluster follow redirects instead.
 func (srv *Server) followPromotion() {
 	view := srv.router.View()
-	isMaster := view.Leading && view.Source == "" && !view.Sharded()
+	isMaster := view.Leading && view.Move.Primary.Address == "" && !view.Sharded()
 	if isMaster && srv.wasMaster {
 		srv.pool.CloseToldReplica()
 	}

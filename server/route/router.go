@@ -229,7 +229,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if rt.placement != nil {
 		store := node.StoreOf(r)
 		rt.placement.describe(store, &next)
-		next.Source = store.Switchover().Primary()
+		next.Move = store.Switchover().Summary(store.Source().Login.TLS)
 		next.StandaloneReplies = next.Plain() && store.Settings().StandaloneReplies != 0
 		shown := rt.leadersSettings.of(store, next.Stateless)
 		next.RedisVersion = shown.redisVersion
@@ -252,7 +252,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if next.Leadership == old.Leadership && next.Level == old.Level && next.StandaloneReplies == old.StandaloneReplies && next.ClusterScope == old.ClusterScope &&
 		next.RedisVersion == old.RedisVersion && next.LogsClients == old.LogsClients && next.Stateless == old.Stateless &&
 		next.Copying == old.Copying && next.awaitsRise == old.awaitsRise && next.ReplicatePublish == old.ReplicatePublish &&
-		next.Source == old.Source && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
+		next.Move == old.Move && next.Forwards == old.Forwards && next.Reading == old.Reading && next.Placed == old.Placed && next.shards == old.shards && next.Members == old.Members {
 		return
 	}
 	next.LeaderAddr = next.leaderAddr()

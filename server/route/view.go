@@ -8,6 +8,7 @@ import (
 
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/internal/state/switchover"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/internal/movewait"
@@ -45,8 +46,8 @@ type View struct {
 	RedisVersion release.RedisVersion
 	// ReplicatePublish is the setting replicate-publish.
 	ReplicatePublish bool
-	// Source is the primary that the group follows during diskvctl migrate, or empty. Sentinel clients get its address.
-	Source string
+	// Move describes diskvctl migrate. Sentinel clients and proxies get the address of its primary.
+	Move switchover.Summary
 	// ClusterScope means that the group is sharded, and commands on all keys cover all groups. From level 0.8 it follows Forwards.
 	ClusterScope bool
 	// Forwards means that this member forwards the commands of its clients instead of redirecting them.

@@ -96,16 +96,27 @@ func (m *move) shopOfSentinels(key string, sentinels []string) *shop {
 	return startShop(m.t, key, redis.NewFailoverClient(&redis.FailoverOptions{MasterName: moveMaster, SentinelAddrs: sentinels, Password: movePassword, MaxRetries: -1}))
 }
 
-// repoint moves the application to the Sentinel ports of diskv. Two others insist on one side each, so a write would be
+// repoint moves the application to the Sentinel ports of diskv, and a second one to a proxy. Two others insist on one side each, so a write would be
 // lost if both sides ever took one.
 func (m *move) repoint(primary *configured) {
 	fixed := func(key, addr string) *shop {
 		return startShop(m.t, key, redis.NewClient(&redis.Options{Addr: addr, Password: movePassword, MaxRetries: -1}))
 	}
 	m.shops[0].stop()
-	m.shops = append([]*shop{m.shopOfSentinels("orders", m.ports), fixed("at-diskv", m.group.Public[1])}, m.shops...)
+	proxy, err := m.group.StartSidecar(patiently(m.t))
+	require.NoError(m.t, err)
+	m.t.Cleanup(func() { proxy.Kill() })
+	m.shops = append([]*shop{m.shopOfSentinels("orders", m.ports), fixed("by-proxy", proxy.Addr), fixed("at-diskv", m.group.Public[1])}, m.shops...)
 	if m.failure != primaryDies { // Redis itself loses the writes to a replaced primary
 		m.shops = append(m.shops, fixed("at-redis", primary.addr))
+	}
+}
+
+// awaitWrites waits until the applications of [move.repoint] write at one side.
+func (m *move) awaitWrites(atDiskv bool) {
+	for _, s := range m.shops[:2] {
+		s.awaitWrites(m.t, atDiskv)
+		m.t.Logf("%s: the writes have stopped for %v", s.key, s.takeGap())
 	}
 }
 
@@ -117,19 +128,16 @@ func (m *move) inAndBack(inStart, inSwitch, inBack int) (failed bool) {
 	if len(m.shops) == 1 {
 		m.repoint(primary)
 	}
-	m.shops[0].awaitWrites(t, false)
-	m.shops[0].takeGap()
+	m.awaitWrites(false)
 	copies := primary.fields("INFO")["sync_full"]
 
 	failed = m.step(inSwitch, "switch", "--keep-way-back") || failed
-	m.shops[0].awaitWrites(t, true)
-	t.Logf("the writes have stopped for %v", m.shops[0].takeGap())
+	m.awaitWrites(true)
 	m.requireAllAt(m.group.Public[2])
 
 	failed = m.step(inBack, "back") || failed
 	primary = m.site.awaitWhole(t)
-	m.shops[0].awaitWrites(t, false)
-	t.Logf("the writes have stopped for %v", m.shops[0].takeGap())
+	m.awaitWrites(false)
 	m.requireAllAt(primary.addr)
 	m.site.requireOwnSettings(t)
 	require.Equal(t, "returned", m.phase())

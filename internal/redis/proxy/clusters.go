@@ -57,6 +57,10 @@ func (m *Members) adopt() {
 	}
 	m.use(best)
 	m.noteCluster(best)
+	m.sides = sides{}
+	for _, who := range m.all {
+		m.noteMove(who)
+	}
 }
 
 // isReplacedBy reports whether a cluster has taken the place of the proxy's own. An address that the group may have given up proves nothing.

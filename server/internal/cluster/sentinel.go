@@ -41,7 +41,7 @@ func (m *Member) Sentinel(ownPort bool) *Sentinel {
 // Info returns the section Sentinel of INFO.
 func (s *Sentinel) Info() string {
 	status := "ok"
-	if s.view.Source == "" && (!s.view.Known || s.down.Has(s.view.Leader)) {
+	if s.view.Move.Primary.Address == "" && (!s.view.Known || s.down.Has(s.view.Leader)) {
 		status = "sdown"
 	}
 	host, port := HostPort(MasterAddr(s.view))
@@ -51,13 +51,13 @@ func (s *Sentinel) Info() string {
 }
 
 // MasterAddr returns the address to which clients of Sentinel send their writes.
-func MasterAddr(v *route.View) string { return cmp.Or(v.Source, v.Addr(v.Leader)) }
+func MasterAddr(v *route.View) string { return cmp.Or(v.Move.Primary.Address, v.Addr(v.Leader)) }
 
 func (s *Sentinel) quorum() int { return s.view.Members.Voters.Quorum() }
 
 // followers returns the members that appear as replicas. A source has none, because the group may lack its first copy.
 func (s *Sentinel) followers() paxos.Members {
-	if s.view.Source != "" || s.alone {
+	if s.view.Move.Primary.Address != "" || s.alone {
 		return 0
 	}
 	return s.view.Offered().Without(s.view.Leader)

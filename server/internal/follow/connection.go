@@ -14,6 +14,7 @@ import (
 	"diskv/internal/redis/deeppaths"
 	"diskv/internal/redis/indexdef"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 )
 
@@ -241,6 +242,7 @@ func (c *connection) measure(ctx context.Context, id string) {
 	for len(c.info) > 0 {
 		s, err := dial(ctx, c.link.node.Options(), c.address, &c.state, buffer)
 		if err == nil {
+			s.setName(switchover.MemberName)
 			c.poll(ctx, s, id)
 			s.close()
 		}

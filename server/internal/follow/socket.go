@@ -157,6 +157,13 @@ func (s *socket) ask(words ...string) (string, error) {
 	return s.text()
 }
 
+// setName names the connection with HELLO, which needs no permission. A failure shows at the next command.
+func (s *socket) setName(name string) {
+	if s.send("HELLO", "2", "SETNAME", name) == nil {
+		_, _ = resp.NewReplyReader(s.in, resp.ReplyOptions{MaxReply: maxReply}).ReadReply()
+	}
+}
+
 // setting returns the value of a parameter, which is empty if the server lacks it.
 func (s *socket) setting(name string) (string, error) {
 	if err := s.send("CONFIG", "GET", name); err != nil {

@@ -25,8 +25,8 @@ func routes(c *Client, _ [][]byte) {
 }
 
 // identity implements DISKV.ROUTES IDENTITY. It needs no login, so that a client can
-// recognise another store before it sends a password. It reveals no address. Only a client that
-// knows the groups asks this, so it also selects the keys of one group for the connection.
+// recognise another store before it sends a password. It reveals no address, except that of a Redis which takes the logins during a move.
+// Only a client that knows the groups asks this, so it also selects the keys of one group for the connection.
 func identity(c *Client, _ [][]byte) {
 	if c.session.GroupScope && !c.session.State.Proxy { // only the probe of a proxy repeats the question
 		c.session.ShowAsProxy()
@@ -68,6 +68,7 @@ func (m *Member) appendIdentity(dst []byte) []byte {
 	if unheard := m.unheard(); unheard != "" {
 		fields = append(fields, "unheard", unheard)
 	}
+	fields = m.Router.View().Move.AppendFields(fields)
 	return resp.AppendStrings(resp.AppendMap(dst, len(fields)/2), fields...)
 }
 

@@ -18,19 +18,22 @@ type Status struct {
 	Link    string `json:"link,omitempty"`
 	Problem string `json:"problem,omitempty"`
 	// Guarded means that the group refuses the writes that the old primary could not load.
-	Guarded bool   `json:"keep_way_back,omitempty"`
-	Next    string `json:"next"`
+	Guarded bool `json:"keep_way_back,omitempty"`
+	// Proxied counts the connections to the source that come through proxies, and Direct lists the others.
+	Proxied int      `json:"proxied_connections,omitempty"`
+	Direct  []Client `json:"direct_clients,omitempty"`
+	Next    string   `json:"next"`
 }
 
 var nextSteps = map[switchover.Phase]string{
 	switchover.None:      "run diskvctl migrate start URL",
-	switchover.Following: "run diskvctl migrate switch, and then give the applications the addresses of diskv",
+	switchover.Following: "run diskvctl migrate switch",
 	switchover.Switching: "repeat diskvctl migrate switch",
 	switchover.Undoing:   "repeat diskvctl migrate switch, or stay with Redis by diskvctl migrate back",
 	switchover.Switched:  "stay by stopping Redis and running diskvctl migrate finish, or run diskvctl migrate back",
 	switchover.Returning: "repeat diskvctl migrate back",
 	switchover.Restoring: "repeat diskvctl migrate back",
-	switchover.Returned:  "give the applications their old addresses, and stop diskv; or run diskvctl migrate switch again",
+	switchover.Returned:  "give the applications their old addresses, and stop the proxies and diskv; or run diskvctl migrate switch again",
 }
 
 // status describes the move, and changes nothing.
@@ -41,6 +44,9 @@ func (m *Move) status(ctx context.Context) (Status, error) {
 	}
 	own, err := g.info(ctx)
 	s := Status{Phase: g.Phase.String(), Writes: "diskv", Source: g.Source, Sentinels: g.Sentinels.List(), Next: nextSteps[g.Phase]}
+	if g.Phase != switchover.None && !g.Phase.Unfinished() {
+		m.describeClients(ctx, &s)
+	}
 	switch {
 	case g.Phase == switchover.None && own["source_state"] != "":
 		s.Writes = own.primary() + ", by REPLICAOF"
@@ -71,8 +77,10 @@ func (s *Status) describeFollowing(phase switchover.Phase, own info) {
 	case phase == switchover.Returned:
 	case state != "streaming":
 		s.Next = "wait for the link: diskvctl migrate start shows its progress, and can name another server"
-	case len(s.Sentinels) > 0:
-		s.Next = "give the applications the Sentinel addresses of diskv, and then run diskvctl migrate switch"
+	case len(s.Direct) > 0 && len(s.Sentinels) > 0:
+		s.Next = "give the direct clients a diskvd proxy or the Sentinel addresses of diskv, and then " + s.Next
+	case len(s.Direct) > 0:
+		s.Next = "give the direct clients a diskvd proxy, and then " + s.Next
 	}
 }
 
@@ -94,8 +102,8 @@ func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 		}
 	default:
 		s.Link = fmt.Sprintf("%s follows %s, %d bytes behind", g.Source, i.primary(), max(own.end().Offset-i.end().Offset, 0))
-		if len(s.Sentinels) == 0 {
-			s.Next = "give the applications the addresses of diskv now: " + strings.Join(g.members, ", ") + "; later " + s.Next
+		if len(s.Direct) > 0 {
+			s.Next = "Redis refuses the writes of its direct clients, so give them a diskvd proxy now, or " + strings.Join(g.members, ", ") + "; later " + s.Next
 		}
 	}
 	if g.Phase.Unfinished() {

@@ -140,7 +140,7 @@ func describe(err error) string {
 		return op.Err.Error()
 	}
 	if errors.Is(err, io.EOF) {
-		return "the member has closed the connection"
+		return "the server has closed the connection"
 	}
 	return err.Error()
 }
@@ -158,9 +158,7 @@ func (c *client) serve() {
 	}
 	c.unlockWhen(func() bool { return c.closed })
 	_ = c.socket.Close()
-	s.lock()
-	s.clients--
-	s.unlock()
+	s.leave()
 }
 
 // read passes the input to the core until it ends. A closed client lingers on while replies are on their way, or while it sends,

@@ -10,16 +10,19 @@ import (
 // status describes the proxy and its member.
 type status struct {
 	proxy.Status
-	draining bool
-	ready    bool
-	moves    int64
+	draining  bool
+	ready     bool
+	moves     int64
+	usesRedis bool
+	piped     int // connections at Redis
 }
 
 func (s *Server) status() status {
 	s.lock()
 	defer s.unlock()
 	m := s.core.Members()
-	return status{Status: s.core.Status(), draining: s.draining, ready: m.Ready(), moves: max(m.Moves-1, 0)}
+	return status{Status: s.core.Status(), draining: s.draining, ready: m.Ready(), moves: max(m.Moves-1, 0),
+		usesRedis: m.Redis().Address != "", piped: len(s.side.pipes)}
 }
 
 // Handler serves /livez, /readyz and /metrics. None of them reveals an address or any data, so they need no login.
@@ -38,7 +41,7 @@ func (s *Server) readyz(w http.ResponseWriter, _ *http.Request) {
 	switch now := s.status(); {
 	case now.draining:
 		http.Error(w, "not ready: the proxy is stopping", http.StatusServiceUnavailable)
-	case !now.ready:
+	case !now.ready && !now.usesRedis:
 		http.Error(w, "not ready: no member is ready; the log of the proxy has the causes", http.StatusServiceUnavailable)
 	default:
 		_, _ = fmt.Fprintln(w, "ready")
@@ -56,7 +59,8 @@ func (s *Server) metrics(w http.ResponseWriter, _ *http.Request) {
 	}{
 		{"ready", "gauge", flag[now.ready], "1 if the chosen member is ready."},
 		{"exactly_once", "gauge", 1, "Always 1: the proxy serves only groups that run each write once."},
-		{"connections", "gauge", int64(now.Open), "Open connections of the application."},
+		{"connections", "gauge", int64(now.Open + now.piped), "Open connections of the application."},
+		{"uses_redis", "gauge", flag[now.usesRedis], "1 while Redis takes the commands, during a move."},
 		{"sessions", "gauge", int64(now.Sessions), "Numbered commands under way."},
 		{"buffer_bytes", "gauge", now.Buffers, "Memory of unanswered commands and unread replies."},
 		{"connections_total", "counter", now.Connections, "Accepted connections."},

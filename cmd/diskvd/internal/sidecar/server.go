@@ -19,6 +19,7 @@ import (
 
 	"diskv/internal/redis/proxy"
 	"diskv/internal/redis/verdict"
+	"diskv/internal/state/switchover"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
@@ -29,6 +30,7 @@ import (
 type Options struct {
 	Members         []string
 	TLS             *certs.Source // toward the members; nil: none
+	SourceTLS       certs.Files   // toward the Redis of a move, if that has TLS
 	Patience        time.Duration // see [proxy.Options]
 	MaxBuffers      int64         // the same
 	CloseOnGap      bool          // the same
@@ -58,6 +60,9 @@ type Server struct {
 	ctx   context.Context //nolint:containedctx // ends all sockets when the server stops
 	stop  context.CancelFunc
 	tasks sync.WaitGroup
+	// accepting ends when the server begins to drain.
+	accepting     context.Context //nolint:containedctx // ends the connections that have no side yet, and those at Redis
+	stopAccepting context.CancelFunc
 	// buffers has the large buffers that no reader uses.
 	buffers chan []byte
 
@@ -70,6 +75,8 @@ type Server struct {
 	probes   map[string]context.CancelFunc // by address
 	checks   courier
 	receipts courier
+	fresh    freshAnswers
+	side     *side
 	shown    shown
 	heap     int64 // the last value for LimitHeap
 }
@@ -87,6 +94,7 @@ type shown struct {
 // New returns a server that does nothing yet.
 func New(o Options) *Server {
 	o.MaxClients = cmp.Or(o.MaxClients, DefaultMaxClients)
+	o.Patience = cmp.Or(o.Patience, proxy.DefaultPatience)
 	o.MaxBuffers = cmp.Or(o.MaxBuffers, proxy.DefaultMaxBuffers)
 	o.ShutdownTimeout = cmp.Or(o.ShutdownTimeout, DefaultShutdownTimeout)
 	s := &Server{opts: o, start: time.Now(), probes: make(map[string]context.CancelFunc)}
@@ -95,6 +103,8 @@ func New(o Options) *Server {
 		s.buffers <- make([]byte, largeBuffer)
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.accepting, s.stopAccepting = context.WithCancel(s.ctx)
+	s.side = s.newSide(switchover.Primary{})
 	s.core = proxy.New(proxy.Options{
 		Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers, CloseOnGap: o.CloseOnGap,
 	})
@@ -173,6 +183,7 @@ func (s *Server) tick() (ended bool, err error) {
 	if q, due := s.core.TakeQuestion(); due {
 		s.tasks.Go(func() { s.askForMembers(q) })
 	}
+	s.followSide()
 	s.checkLinks()
 	s.sendReceipts()
 	s.reportClusters(members)
@@ -233,7 +244,11 @@ func (s *Server) report(members *proxy.Members) {
 	}
 	if !members.Ready() {
 		if waited := now - s.shown.trouble; waited >= again || waited >= quiet && !s.shown.warned {
-			log.Warn("no member is ready, so commands wait: check --members and diskvctl status", "members", members.Trouble())
+			effect := "so commands wait"
+			if members.Redis().Address != "" {
+				effect = "so the proxy stays with Redis"
+			}
+			log.Warn("no member is ready, "+effect+": check --members and diskvctl status", "members", members.Trouble())
 			s.shown.trouble, s.shown.warned = now, true
 		}
 		return
@@ -245,6 +260,7 @@ func (s *Server) drain() {
 	s.lock()
 	defer s.unlock()
 	s.draining = true
+	s.stopAccepting()
 	s.core.Drain(s.opts.ShutdownTimeout)
 }
 
@@ -267,8 +283,8 @@ func (s *Server) accept(l net.Listener) {
 			time.Sleep(pause)
 			continue
 		}
-		if c := s.admit(socket); c != nil {
-			s.tasks.Go(c.serve)
+		if serve := s.admit(socket); serve != nil {
+			s.tasks.Go(serve)
 		} else {
 			_, _ = socket.Write([]byte("-" + verdict.TooManyClients + "\r\n"))
 			_ = socket.Close()
@@ -276,15 +292,25 @@ func (s *Server) accept(l net.Listener) {
 	}
 }
 
-// admit returns the client for a new socket, or nil if there are too many.
-func (s *Server) admit(socket net.Conn) *client {
+// admit returns the function that serves a new socket, or nil if there are too many.
+func (s *Server) admit(socket net.Conn) (serve func()) {
 	s.lock()
 	defer s.unlock()
 	if s.clients >= s.opts.MaxClients {
 		return nil
 	}
 	s.clients++
-	return newClient(s, socket)
+	if !s.core.Members().Settled() {
+		return func() { s.direct(socket) }
+	}
+	return newClient(s, socket).serve
+}
+
+// leave notes that an admitted socket is closed.
+func (s *Server) leave() {
+	s.lock()
+	defer s.unlock()
+	s.clients--
 }
 
 // dial connects to a member. socket is below TLS, if there is any. Closing it never blocks.

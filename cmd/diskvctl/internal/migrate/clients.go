@@ -1,0 +1,109 @@
+package migrate
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"diskv/internal/state/switchover"
+)
+
+// Client describes the connections to Redis that have the same origin.
+type Client struct {
+	Host        string `json:"host"`
+	User        string `json:"user"`
+	Name        string `json:"name,omitempty"`
+	Library     string `json:"library,omitempty"`
+	Connections int    `json:"connections"`
+}
+
+func (c Client) String() string {
+	text := fmt.Sprintf("%s, user %s", c.Host, c.User)
+	if c.Name != "" {
+		text += ", name " + c.Name
+	}
+	if c.Library != "" {
+		text += ", " + c.Library
+	}
+	if c.Connections > 1 {
+		text += fmt.Sprintf(" (%d connections)", c.Connections)
+	}
+	return text
+}
+
+// clientList is the reply to CLIENT LIST, without replicas, Sentinels, members and the tool itself.
+type clientList struct {
+	direct, proxied map[string]Client // by id
+}
+
+func (s *server) clients() (all clientList, _ error) {
+	replies, err := s.pipe([]string{"CLIENT", "ID"}, []string{"CLIENT", "LIST"})
+	if err != nil {
+		return all, err
+	}
+	return parseClients(string(replies[1].Str), strconv.FormatInt(replies[0].Int, 10)), nil
+}
+
+func parseClients(text, own string) clientList {
+	all := clientList{direct: map[string]Client{}, proxied: map[string]Client{}}
+	var listed []string
+	for line := range strings.Lines(text) {
+		f := map[string]string{}
+		for word := range strings.FieldsSeq(line) {
+			name, value, _ := strings.Cut(word, "=")
+			f[name] = value
+		}
+		ids, isRoster := switchover.ParseRoster(f["name"])
+		listed = append(listed, ids...)
+		if isRoster || f["id"] == own || strings.ContainsAny(f["flags"], "SM") || isServer(f["name"]) {
+			continue
+		}
+		host, _, _ := net.SplitHostPort(f["addr"])
+		all.direct[f["id"]] = Client{Host: host, User: f["user"], Name: f["name"], Library: f["lib-name"]}
+	}
+	for _, id := range listed {
+		if c, open := all.direct[id]; open {
+			all.proxied[id] = c
+			delete(all.direct, id)
+		}
+	}
+	return all
+}
+
+// isServer reports whether a client has the name of a member, or of a link of Sentinel, such as sentinel-1f2e3d4c-cmd.
+func isServer(name string) bool {
+	isSentinel := strings.HasPrefix(name, "sentinel-") && (strings.HasSuffix(name, "-cmd") || strings.HasSuffix(name, "-pubsub"))
+	return isSentinel || name == switchover.MemberName
+}
+
+// describeClients adds the clients of the source to a status. A proxy lists a new connection only after a moment, so a connection
+// counts as direct if it is so at two looks. Redis may be gone or refuse CLIENT LIST, which other parts of the status report.
+func (m *Move) describeClients(ctx context.Context, s *Status) {
+	source, err := m.out.dial(ctx, m.group.Source, m.group.notes.Login)
+	if err != nil {
+		return
+	}
+	defer source.close()
+	first, _ := source.clients()
+	last := first
+	if len(first.direct) > 0 {
+		_ = m.out.sleep(ctx, 3*switchover.RosterInterval)
+		last, _ = source.clients()
+	}
+	counts := map[Client]int{}
+	for id, c := range last.direct {
+		if _, before := first.direct[id]; before {
+			counts[c]++
+		}
+	}
+	for c, n := range counts {
+		c.Connections = n
+		s.Direct = append(s.Direct, c)
+	}
+	slices.SortFunc(s.Direct, func(a, b Client) int { return cmp.Compare(a.String(), b.String()) })
+	s.Proxied = len(last.proxied)
+}
