@@ -7,11 +7,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/backlog"
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
+	"diskv/internal/state/upstream"
 	"diskv/internal/sys/sockets"
 	"diskv/tests/support/bubble"
 )
@@ -134,5 +136,44 @@ func TestStandbyLearnsMembersThatJoinLater(t *testing.T) {
 		<-polls // the standby has read the first reply
 		stop()
 		awaitInfo(c, "source_partial_syncs:1")
+	})
+}
+
+func TestAMemberTriesASourceWithoutACopy(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		var refusal atomic.Value
+		refusal.Store("-ERR PSYNC FAILOVER can't be sent to a master.\r\n")
+		source, stop := answering(t, func(line string) string {
+			replies := map[string]string{
+				"AUTH right": "+OK\r\n", "AUTH wrong": "-WRONGPASS no\r\n", "AUTH secret": "-ERR unknown command 'AUTH' 'secret'\r\n",
+				"INFO server": "$8\r\nrun_id:r\r\n", "REPLCONF odd": "-ERR syntax error\r\n", "PSYNC ? -1 FAILOVER": refusal.Load().(string),
+			}
+			assert.Contains(t, replies, line)
+			return replies[line]
+		})
+		sentinel, _ := answering(t, func(string) string { return "*2\r\n$1\r\nh\r\n$1\r\n1\r\n" })
+		g := steadyGroup(t, 3)
+		c := g.dial(g.follower())
+		c.eventually("DISKV.MIGRATE", "\\x00", true)
+		try := func(password string) string {
+			start := switchover.Edit{Source: source, Login: upstream.Login{Password: password}, Sentinels: switchover.Sentinels{Master: "m", Addresses: sentinel}}
+			return c.args("DISKV.MIGRATE", "TRY", string(start.Append(nil)))
+		}
+		require.Equal(t, "OK", c.do("CONFIG SET slowlog-log-slower-than 0"))
+		require.Equal(t, `["r" "" "h:1"]`, try("right"))
+		require.Equal(t, `["" "the login failed: WRONGPASS no" "h:1"]`, try("wrong"))
+		require.NotContains(t, try("secret")+c.do("SLOWLOG GET 100"), "secret")
+		refusal.Store("-NOPERM no psync\r\n")
+		require.Equal(t, `["r" "NOPERM no psync" "h:1"]`, try("right"))
+		stop()
+		require.Contains(t, try("right"), "refused")
+		require.NotContains(t, c.text("INFO replication"), "source_state")
+		require.Contains(t, c.do("DISKV.MIGRATE TRY x"), "-ERR decode")
+
+		require.Equal(t, "OK", c.do("ACL SETUSER ada on >pw +@all -replicaof"))
+		require.Equal(t, "OK", c.do("AUTH ada pw"))
+		require.Regexp(t, "^-NOPERM .*'replicaof'", try("right"))
+		require.Regexp(t, "^-NOPERM .*'replicaof'", c.do("DISKV.MIGRATE"), "the state has the password of the source")
 	})
 }

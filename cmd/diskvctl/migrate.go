@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"diskv/cmd/diskvctl/internal/migrate"
+	"diskv/cmd/diskvctl/internal/preflight"
 	"diskv/cmd/internal/cli"
 	"diskv/internal/state/upstream"
 	"diskv/internal/sys/input"
@@ -36,7 +37,7 @@ sentinel-user and sentinel-password-file. A later start may name another server.
   diskvctl migrate start redis+sentinel://10.0.0.1,10.0.0.2,10.0.0.3/mymaster`,
 		RunE: a.withMove(&o, func(m *migrate.Move, ctx context.Context) error {
 			return m.Start(ctx, func(ctx context.Context, site migrate.Site, copied bool) error {
-				return a.refuseObstacles(ctx, site, copied, acceptUnknown)
+				return a.refuseObstacles(ctx, site, preflight.Move{SkipData: copied, Overwrite: o.Overwrite}, acceptUnknown)
 			})
 		}),
 	}

@@ -18,14 +18,8 @@ import (
 )
 
 var (
-	// applicationCommands include the questions by which Sentinel clients find the leader.
-	applicationCommands = strings.Fields(`+@all -@dangerous +info +role +sentinel|get-master-addr-by-name
-		+sentinel|master +sentinel|masters +sentinel|replicas +sentinel|slaves +sentinel|sentinels`)
-	// sentinelChannels announce a failover. A pattern of PSUBSCRIBE needs a rule with the same text, so
-	// those of node-redis follow the first rule.
-	sentinelChannels = strings.Fields(`&+* &switch-master &[-+]sdown &[-+]odown &+slave &+sentinel &+slave-reconf-done`)
-
-	globCharacter = regexp.MustCompile(`[?\[\]\\]`)
+	applicationCommands = append([]string{"+@all", "-@dangerous"}, acl.DiscoveryCommands...)
+	globCharacter       = regexp.MustCompile(`[?\[\]\\]`)
 )
 
 // newUser is the input of user add, and its JSON output.
@@ -147,7 +141,7 @@ func (u *newUser) rules() []string {
 	case len(u.Prefixes) == 0:
 		return append([]string{"~*", "&*"}, applicationCommands...)
 	}
-	rules := slices.Concat(applicationCommands, sentinelChannels)
+	rules := slices.Concat(applicationCommands, acl.DiscoveryChannels)
 	for _, prefix := range u.Prefixes {
 		pattern := globCharacter.ReplaceAllString(prefix, `\$0`) + "*"
 		rules = append(rules, "~"+pattern, "&"+pattern)

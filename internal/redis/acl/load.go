@@ -6,6 +6,9 @@ import (
 	"strings"
 )
 
+// NoRoles refuses the roles of Valkey 9.2. A role gives a user the same rights as a selector with its rules.
+const NoRoles = "diskv has no roles, so replace each role= of a user by the rules of that role in parentheses"
+
 // Define checks the words of a user's line in a file: its name and all its rules. It returns them
 // as one text for [Users.Load], with hashes in place of passwords. The reason against them shows
 // nothing that may be a password.
@@ -27,6 +30,9 @@ func Define(words []string, allChannels bool, known Catalog) (definition, wrong 
 	blank := selector{allChannels: allChannels}
 	u, concealed := &User{Name: words[0], selectors: []selector{blank}}, []string{words[0]}
 	for i, rule := range rules {
+		if strings.HasPrefix(lower(rule), "role=") {
+			return "", NoRoles
+		}
 		if wrong := u.apply(rule, blank, grammar{known: known}); wrong != "" {
 			return "", describeRule(rule, i) + ": " + wrong
 		}

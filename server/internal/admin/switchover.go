@@ -3,9 +3,11 @@ package admin
 import (
 	"strings"
 
+	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
 	"diskv/kv"
 	"diskv/replica"
+	"diskv/server/internal/follow"
 	"diskv/server/node"
 )
 
@@ -13,18 +15,21 @@ import (
 // changes the source and its login.
 var switchoverCommands = []Command{
 	{Spec: &kv.Spec{Name: "diskv.migrate", Arity: -1, Flags: kv.Admin | kv.NoScript | kv.NoMulti, Group: "diskv", Since: "0.3.0", Complexity: "O(1)",
-		Syntax: "[edit]", Summary: "Returns or changes the state of a move; diskvctl migrate sends it."}, Run: (*Service).migrate},
+		Syntax: "[edit|(TRY start)]", Summary: "Returns or changes the state of a move, or tries its source; diskvctl migrate sends it."}, Run: (*Service).migrate},
 }
 
-// migrate implements DISKV.MIGRATE [edit]. Without an edit it returns the state. Package switchover has both encodings.
+// migrate implements DISKV.MIGRATE [[TRY] edit]. Without an edit it returns the state. Package switchover has both encodings.
 func (s *Service) migrate(c Conn, args [][]byte) {
+	tries := len(args) == 3 && strings.EqualFold(string(args[1]), "try")
 	switch v := s.Router.View(); {
-	case len(args) > 2:
+	case len(args) > 2 && !tries:
 		c.Fail(errSyntax)
 	case !v.Plain():
 		c.Fail("ERR only a plain group can follow a server: use diskvctl import")
 	case !v.Known:
 		c.Fail("CLUSTERDOWN " + v.Why)
+	case tries:
+		s.tryMove(c, args[2])
 	case len(args) == 2:
 		s.editMove(c, args[1])
 	default:
@@ -52,6 +57,21 @@ func (s *Service) showMove(c Conn) {
 		return
 	}
 	c.ReplyBulk(state)
+}
+
+// tryMove answers with the fields of a [follow.Attempt], which this member makes for the edit of a start.
+func (s *Service) tryMove(c Conn, encoded []byte) {
+	if refusal := c.Pursue(kv.ForReplicaOf); refusal != "" {
+		c.Fail(refusal)
+		return
+	}
+	start, err := switchover.DecodeEdit(encoded)
+	if err != nil {
+		c.Fail("ERR " + err.Error())
+		return
+	}
+	a := follow.Try(s.Node, &start)
+	c.Reply(resp.AppendStrings(resp.AppendArray(nil, 3), a.Run, a.Problem, a.Primary))
 }
 
 func (s *Service) editMove(c Conn, encoded []byte) {

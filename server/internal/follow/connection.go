@@ -16,6 +16,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
+	"diskv/server/node"
 )
 
 const (
@@ -55,7 +56,7 @@ func (c *connection) run() (err error) {
 	defer beside.Wait()
 	ctx, cancel := context.WithCancel(c.link.ctx)
 	defer cancel()
-	if err := c.lacksDisk(); err != nil {
+	if err := lacksDisk(c.link.node); err != nil {
 		return err
 	}
 	c.socket, err = dial(ctx, c.link.node.Options(), c.address, &c.state, stepBytes)
@@ -92,8 +93,8 @@ func (c *connection) run() (err error) {
 }
 
 // lacksDisk returns an error while the group refuses growing writes.
-func (c *connection) lacksDisk() error {
-	if member, low := c.link.node.LowDisk(); low {
+func lacksDisk(n *node.Node) error {
+	if member, low := n.LowDisk(); low {
 		return fmt.Errorf("the disk of member %d has less than --min-free-bytes: the import waits for free space", member)
 	}
 	return nil
@@ -109,7 +110,7 @@ func (c *connection) introduce() (err error) {
 		return fmt.Errorf("the source demands a login: %s", loginRemedy)
 	}
 	if err != nil && !refused(err) {
-		return fmt.Errorf("%w; %s", err, portRemedy)
+		return advised{err, portRemedy}
 	}
 	if err := c.identify(); err != nil {
 		return err
@@ -178,7 +179,7 @@ func (c *connection) stream(from upstream.Position) error {
 			after.asked = false
 		}
 		c.meet()
-		return cmp.Or(l.ctx.Err(), c.lacksDisk())
+		return cmp.Or(l.ctx.Err(), lacksDisk(c.link.node))
 	}
 	c.socket.beforeRead = flush
 	units := upstream.NewStream(c.socket.in, int(l.steps.MaxValue)+unitSlack)

@@ -180,7 +180,7 @@ func (s *stager) flush() error {
 	if s.link.steps.Gathered() > 0 {
 		s.link.log(upstream.Step{Kind: upstream.Load, Offset: s.read, Size: s.keys}, progress{})
 	}
-	s.failure = cmp.Or(s.failure, s.link.ctx.Err(), s.lacksDisk())
+	s.failure = cmp.Or(s.failure, s.link.ctx.Err(), lacksDisk(s.link.node))
 	return s.failure
 }
 

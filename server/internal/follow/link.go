@@ -152,11 +152,7 @@ func (l *link) report(c *connection, failure error) error {
 	if err != nil {
 		return err
 	}
-	text := c.address + ": " + failure.Error()
-	if password := c.state.Login.Password; password != "" {
-		text = strings.ReplaceAll(text, "'"+password+"'", "(redacted)") // a server repeats the arguments of an unknown command
-	}
-	text = upstream.Line(text)
+	text := problemOf(c.address+": "+failure.Error(), c.state.Login)
 	switch {
 	case isFinal(failure):
 		l.log(upstream.Step{Kind: upstream.Stop, Text: text}, progress{})
@@ -165,4 +161,12 @@ func (l *link) report(c *connection, failure error) error {
 		l.node.Logger().Warn("no link to the source; trying again", "cause", text)
 	}
 	return nil
+}
+
+// problemOf returns the text of a failure as one line without the password.
+func problemOf(text string, login upstream.Login) string {
+	if login.Password != "" {
+		text = strings.ReplaceAll(text, "'"+login.Password+"'", "(redacted)") // a server repeats the arguments of an unknown command
+	}
+	return upstream.Line(text)
 }

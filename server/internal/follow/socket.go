@@ -80,7 +80,7 @@ func connect(ctx context.Context, o *config.Options, address string, encrypted b
 		}
 	}
 	_ = conn.Close()
-	return nil, fmt.Errorf("TLS: %w; check tls-replication and --source-ca-file", plain(err))
+	return nil, advised{fmt.Errorf("TLS: %w", plain(err)), "check tls-replication and --source-ca-file"}
 }
 
 // plain removes the local port from an error of the network, so that equal failures have equal texts.
@@ -99,10 +99,10 @@ func (s *socket) logIn(login upstream.Login) (err error) {
 		_, err = s.ask("AUTH", login.Password)
 	}
 	if refused(err) {
-		return fmt.Errorf("the login failed: %w; %s", err, loginRemedy)
+		return advised{fmt.Errorf("the login failed: %w", err), loginRemedy}
 	}
 	if err != nil {
-		return fmt.Errorf("%w; %s", err, portRemedy)
+		return advised{err, portRemedy}
 	}
 	return nil
 }
@@ -111,6 +111,14 @@ const (
 	loginRemedy = "set masteruser and masterauth with CONFIG SET"
 	portRemedy  = "check the port, and tls-replication" // for a first command without an answer
 )
+
+// advised is a failure with its remedy.
+type advised struct {
+	error
+	remedy string
+}
+
+func (a advised) Error() string { return a.error.Error() + "; " + a.remedy }
 
 // refused reports whether an error is a reply of the source.
 func refused(err error) bool { return errors.As(err, new(resp.ErrorReply)) }

@@ -33,7 +33,7 @@ func (c *connection) looksCrowded(size int64) (crowded bool, err error) {
 // awaitWhole writes a copy to the spool, and checks it. It returns its content, and adds its data to the gauge.
 func (c *connection) awaitWhole(spool spoolFile, file io.Reader, g gauge) (content io.Reader, err error) {
 	c.link.node.Logger().Info("the copy may not fit beside the old keys, and waits on disk until it is whole")
-	c.socket.beforeRead = func() error { return cmp.Or(c.link.ctx.Err(), c.lacksDisk()) }
+	c.socket.beforeRead = func() error { return cmp.Or(c.link.ctx.Err(), lacksDisk(c.link.node)) }
 	size, err := io.Copy(spool, file)
 	if err != nil {
 		return nil, cmp.Or(c.socket.failure, err)

@@ -70,7 +70,7 @@ func (a adminConn) Confirm() string                               { return a.c.s
 func (a adminConn) FromMember() bool                              { return a.c.session.ProvedSecret() }
 func (a adminConn) FromProxy() bool                               { return a.c.session.Relay }
 func (a adminConn) Backup() *admin.Backup                         { return &a.c.session.Backup }
-func (a adminConn) Pursue(p kv.Purpose) string                    { return a.c.session.SetPurpose(p) }
+func (a adminConn) Pursue(p kv.Purpose) string                    { return a.c.session.Pursue(p) }
 func (a adminConn) Await(timeout time.Duration, done func() bool) { a.c.replies.Await(timeout, done) }
 func (a adminConn) AskLeader(p kv.Purpose, args [][]byte) resp.Value {
 	return a.c.pipeline.AskLeader(p, args)

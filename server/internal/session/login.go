@@ -239,6 +239,19 @@ func (s *Session) May(words ...string) bool {
 	return known && s.login.user != nil && spec.Check(s.login.user, args, kv.NewMatcher(CheckWork)).Reason == acl.Allowed
 }
 
+// Pursue is [Session.SetPurpose] for a handler that logs no step, so that the state cannot check the permission.
+func (s *Session) Pursue(p kv.Purpose) (refusal string) {
+	refusal = s.SetPurpose(p)
+	s.UpdateRights()
+	if refusal != "" || s.login.free {
+		return refusal
+	}
+	if d := p.Check(s.login.user, nil, kv.NewMatcher(CheckWork)); d.Reason != acl.Allowed {
+		return d.Reply()
+	}
+	return ""
+}
+
 // MayAll reports whether the newest rules let the client send any command.
 func (s *Session) MayAll() bool {
 	s.UpdateRights()

@@ -50,12 +50,17 @@ func (m *Move) Start(ctx context.Context, check func(ctx context.Context, site S
 		return err
 	}
 	g.notes.SentinelLogin = site.Sentinels.Login
-	watch := switchover.Sentinels{Master: site.Sentinels.Master, Addresses: strings.Join(site.Sentinels.Addresses, " "), Login: site.Sentinels.Login.Login}
-	if err := g.record(ctx, switchover.Edit{Phase: switchover.Following, Source: site.Primary, Login: site.Login.Login, Sentinels: watch}); err != nil {
+	if err := g.record(ctx, site.Start()); err != nil {
 		return err
 	}
 	m.Say("the group follows %s", site.Primary)
 	return m.awaitCurrent(ctx)
+}
+
+// Start returns the edit that makes a group follow the site.
+func (s Site) Start() switchover.Edit {
+	watch := switchover.Sentinels{Master: s.Sentinels.Master, Addresses: strings.Join(s.Sentinels.Addresses, " "), Login: s.Sentinels.Login.Login}
+	return switchover.Edit{Phase: switchover.Following, Source: s.Primary, Login: s.Login.Login, Sentinels: watch}
 }
 
 // leaveUnfinished refuses a start in the middle of a move, unless the old primary is gone.

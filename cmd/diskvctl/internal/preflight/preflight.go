@@ -10,22 +10,28 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"diskv/client"
 	"diskv/cmd/diskvctl/internal/remote"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
 )
 
 // Move names the two sides.
 type Move struct {
-	Source    remote.Address // the primary
-	Sentinels *Sentinels     // nil unless they have named it
+	Source    remote.Address  // the primary
+	Sentinels *Sentinels      // nil unless they have named it
+	Start     switchover.Edit // tells the members the way to both
 
 	Target  remote.Address // members of the group, the leader first
+	Members []string       // each of them once
 	Client  *client.Client // of the same group
 	Timeout time.Duration  // of each request
 
+	// Overwrite permits the copy to replace the group's own keys.
+	Overwrite bool
 	// SkipData leaves out the reading of all keys, as for a group that has them already.
 	SkipData bool
 	// Progress gets the number of keys that have been read, and their expected number. It may be nil.
@@ -82,11 +88,16 @@ func found(v Verdict, remedy, format string, args ...any) Finding {
 	return Finding{Verdict: v, Text: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
+// Ask sends one command to a server. An error reply is also the error.
+type Ask = func(words ...string) (resp.Value, error)
+
 // side is a server with the answers that several checks need.
 type side struct {
 	name string // for messages
-	ask  func(words ...string) (resp.Value, error)
+	ask  Ask
 	info map[string]string
+
+	hasRoles bool // in its last ACL LIST
 }
 
 // product returns the name and version of the server.
@@ -148,7 +159,12 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 	defer to.Close()
 
 	r.add("source", fmt.Sprintf("%s is the primary at %v", source.product(), m.Source), examineSource(source, m.Source.User))
-	r.add("group", "it can follow a source", examineGroup(target))
+	r.add("group", "it can follow a source", examineGroup(target, m.Overwrite))
+	if strings.HasPrefix(m.Start.Source, "unix:") {
+		r.add("members", "", []Finding{found(Stop, "give the source a TCP port, and write redis://HOST:PORT; or "+useImport, "they cannot follow a Unix socket")})
+	} else if target.info["service"] == "plain" {
+		r.add("members", "each reaches the source, and may follow it", examineMembers(&m.Start, source, tryMembers(ctx, &m)))
+	}
 	if !m.SkipData {
 		data := readData(ctx, &m, from, to)
 		r.add("data", data.summary(), data.findings)
@@ -158,11 +174,9 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 	}
 	r.add("commands", "diskv has all that the source has counted", examineCommands(source, target))
 	r.add("settings", "those that applications notice are equal", examineSettings(source, target))
-	r.add("users", "the group has all, with the same passwords and rights", examineUsers(source, target))
-	if m.Target.TLS != nil {
-		r.add("TLS", "the source has the files to follow the group", examineReplicaTLS(source))
-	} else if m.Source.TLS != nil {
-		r.add("TLS", "", []Finding{found(Warn, "start the members with --tls-cert-file", "the source has TLS, and the group has none")})
+	r = append(r, CompareUsers(source.ask, target.ask)...)
+	if m.Source.TLS != nil || m.Target.TLS != nil {
+		r.add("TLS", "both sides have it, and the source has the files to follow the group", examineTLS(source, m.Source.TLS != nil, m.Target.TLS != nil))
 	}
 	r.add("Sentinel", "", examineSentinels(m.Sentinels, source, target, sentinelPorts(ctx, &m)))
 	r.add("way back", source.product()+" can hold everything that diskv can", examineWayBack(source))

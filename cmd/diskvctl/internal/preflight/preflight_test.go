@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"diskv/cmd/diskvctl/internal/importer"
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/state/switchover"
 )
 
 // server returns a side with fields of INFO, as name=value, and with replies by the start of a command.
@@ -52,12 +54,15 @@ func TestSourceHasAllItsObstaclesListed(t *testing.T) {
 	requireFindings(t, examineSource(server("role=slave cluster_enabled=1", map[string]resp.Value{
 		"COMMAND INFO CONFIG": list(""), "ACL DRYRUN mover PSYNC": text("no permissions"), "ACL DRYRUN mover CLIENT": {Kind: resp.KindSimple},
 		"ACL DRYRUN mover REPL": {Kind: resp.KindSimple},
-	}), "mover"), "^STOP .*cluster", "^WARN .*replica", "^STOP it lacks CONFIG:", `^STOP .*give it \+psync$`, "^note .*no config file")
+	}), "mover"), "^STOP .*cluster", "^STOP .*replica", "^STOP it lacks CONFIG:", `^STOP .*give it \+psync$`, "^note .*no config file")
+	requireFindings(t, examineSource(server("role=master config_file=/f diskv_version=0.8.0 master_failover_state=waiting-for-sync",
+		map[string]resp.Value{"ACL DRYRUN": {Kind: resp.KindSimple}}), ""), "^STOP .*diskv group", "^STOP .*FAILOVER")
 }
 
 func TestGroup(t *testing.T) {
-	requireFindings(t, examineGroup(server("service=plain db0=keys=1 source_state=streaming", nil)))
-	requireFindings(t, examineGroup(server("service=sharded db3=keys=1", nil)), "^STOP .*plain", "^WARN .*keys of its own")
+	requireFindings(t, examineGroup(server("service=plain db0=keys=1 source_state=streaming", nil), false))
+	requireFindings(t, examineGroup(server("service=sharded db3=keys=1", nil), false), "^STOP .*plain", "^STOP .*keys of its own.*--overwrite")
+	requireFindings(t, examineGroup(server("service=plain db3=keys=1", nil), true), "^note .*keys of its own")
 }
 
 func TestMemory(t *testing.T) {
@@ -169,4 +174,65 @@ func TestSourceNeedsCertificatesToFollowAGroupWithTLS(t *testing.T) {
 	requireFindings(t, examineReplicaTLS(with("tls-replication", "no", "tls-cert-file", "")), "^WARN .*no certificates")
 	requireFindings(t, examineReplicaTLS(with(own...)), "^WARN .*tls-ca-cert-file")
 	requireFindings(t, examineReplicaTLS(with(append(own, "tls-ca-cert-dir", "d")...)))
+}
+
+func TestOneSideWithTLSIsAWarning(t *testing.T) {
+	source := server("", map[string]resp.Value{"CONFIG GET": list("tls-replication", "no", "tls-cert-file", "c", "tls-key-file", "k", "tls-ca-cert-dir", "d")})
+	requireFindings(t, examineTLS(source, true, true))
+	requireFindings(t, examineTLS(source, false, true), "^WARN only the group has TLS.*directly or by Sentinel.*diskvd proxy before the switch$")
+	requireFindings(t, examineTLS(source, true, false), "^WARN only the source has TLS.*directly or by Sentinel.*--tls-cert-file$")
+}
+
+func TestAdviceKeepsTheRightsOfSentinelClients(t *testing.T) {
+	commands, channels := strings.Join(acl.DiscoveryCommands, " "), strings.Join(acl.DiscoveryChannels, " ")
+	added := "~a* &a* " + channels + " +@all -@dangerous " + commands
+	for _, c := range []struct{ theirs, own, want string }{
+		{"~a* &a* +@all -@dangerous", added, ""},
+		{"~a* &a* +@all -@dangerous +info", added, ""},
+		{"~a* &a* +@all -@dangerous", added + " -@dangerous", ""},
+		{"~a* &a* +@all", added, "differ for keys: .*for Sentinel clients, " + regexp.QuoteMeta(commands+" "+channels) + "$"},
+		{"~* &* +@all +info (~b +get)", added, "for Sentinel clients, " + regexp.QuoteMeta(strings.TrimPrefix(commands, "+info ")) + "$"},
+		{"~* &* +get", "~* &* +info -@dangerous", "ACL LIST$"},
+	} {
+		source := withUsers("", "user app on "+c.theirs)
+		got := CompareUsers(source.ask, withUsers("", "user app on "+c.own).ask).With(Warn, Stop)
+		if c.want == "" {
+			requireFindings(t, got)
+			continue
+		}
+		requireFindings(t, got, c.want)
+		_, further, _ := strings.Cut(got[0].Remedy, "for Sentinel clients, ")
+		requireFindings(t, examineUsers(source, withUsers("", "user app on "+c.theirs+" "+further)))
+	}
+}
+
+func TestRolesCountAsSelectors(t *testing.T) {
+	source := withUsers("", "role r ~a* -@all +get (~b* +keys)", "role w ~c* -@all +set", "user app on -@all role=r,w")
+	requireFindings(t, examineUsers(source, withUsers("")), `^WARN the group lacks user "app".*no roles`)
+	requireFindings(t, examineUsers(source, withUsers("", "user app on ~a* +get")), "differ for keys, set:")
+	requireFindings(t, examineUsers(source, withUsers("", "user app on ~a* +get (~b* +keys) (~c* +set)")))
+}
+
+func TestEachMemberMustReachTheSameSource(t *testing.T) {
+	start := &switchover.Edit{Source: "10.0.0.1:6379", Sentinels: switchover.Sentinels{Master: "m"}}
+	source, good := server("run_id=r", nil), list("r", "", start.Source)
+	refusal := func(text string) resp.Value { return resp.Value{Kind: resp.KindError, Str: []byte(text)} }
+	for want, reply := range map[string]resp.Value{
+		"^STOP .*another server":                            list("other", "", start.Source),
+		"^STOP .*refused: check the firewall":               list("", "connect: connection refused", ""),
+		"^STOP .*unknown authority: .*--source-ca-file":     list("", "TLS: x509: certificate signed by unknown authority", ""),
+		"^STOP .*WRONGPASS: give the URL a user":            list("", "the login failed: WRONGPASS", ""),
+		`^STOP .*NOPERM: .*\+psync`:                         list("r", "NOPERM", ""),
+		"^WARN .*could not follow a failover":               list("r", "", ""),
+		"^STOP .*Sentinels name 10.0.0.2:6379":              list("r", "", "10.0.0.2:6379"),
+		"^STOP .*too old.*upgrade to 0.8.*--accept-unknown": refusal("ERR syntax error"),
+		`^STOP .*\+replicaof$`:                              refusal("NOPERM no"),
+		"^STOP .*unknown whether.*CLUSTERDOWN":              refusal("CLUSTERDOWN no leader"),
+	} {
+		got := examineMembers(start, source, []attempt{{"a", good, nil}, {"b", reply, reply.Err()}, {"c", reply, reply.Err()}})
+		requireFindings(t, got, want)
+		require.Regexp(t, "^at b, c, ", got[0].Text)
+	}
+	start.Source = "127.0.0.1:6379"
+	requireFindings(t, examineMembers(start, source, []attempt{{"a", list("", "connection refused", ""), nil}}), "loopback address means the member's own machine")
 }

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -60,12 +61,40 @@ func rightsOf(source, target *side) rights {
 	return r
 }
 
-func (r rights) compare(theirs, own *acl.User, remedy string) []Finding {
+// discovery returns the rules for Sentinel clients that the group's user has, as from diskvctl user add, and that the
+// source's user has no rule for. They are no difference, and the advice must keep them. Either user may be nil.
+func (r rights) discovery(theirs, own *acl.User) []string {
+	if theirs == nil || own == nil {
+		return nil
+	}
+	wanted, present := mainRules(theirs), mainRules(own)
+	rules := slices.Clone(acl.DiscoveryCommands)
+	if !slices.Contains(wanted, "&*") {
+		rules = append(rules, acl.DiscoveryChannels...)
+	}
+	return slices.DeleteFunc(rules, func(rule string) bool {
+		c := r.group[rule[1:]]
+		revoked := c != nil && len(own.Grants(c)) == 0
+		return revoked || !slices.Contains(present, rule) || slices.Contains(wanted, rule)
+	})
+}
+
+// mainRules returns the rules of a user outside its selectors.
+func mainRules(u *acl.User) []string {
+	main, _, _ := strings.Cut(rulesOf(u), " (")
+	return strings.Fields(main)
+}
+
+// compare allows for the further rules that own may keep.
+func (r rights) compare(theirs, own *acl.User, kept []string, remedy string) []Finding {
 	const shown = 5
 	if r.err != nil {
 		return []Finding{unanswered("allow it for this user", "the rights of user %q cannot be compared, because %v", own.Name, r.err)}
 	}
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.group)), func(name string) bool { return r.equal(r.group[name], theirs, own) })
+	advised := cmp.Or(load(strings.Join(slices.Concat(strings.Fields(theirs.Line())[1:], kept), " "), false), theirs)
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(r.group)), func(name string) bool {
+		return r.equal(r.group[name], theirs, own) || r.equal(r.group[name], advised, own)
+	})
 	if len(names) == 0 {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -17,8 +18,14 @@ func examineSource(s *side, user string) (all []Finding) {
 	if s.info["cluster_enabled"] == "1" {
 		all = append(all, found(Stop, useImport, "it is a node of a cluster, and a group follows one server"))
 	}
+	if s.info["diskv_version"] != "" {
+		all = append(all, found(Stop, "use REPLICAOF, or move the members with diskvctl member", "it is a member of a diskv group"))
+	}
+	if cmp.Or(s.info["master_failover_state"], "no-failover") != "no-failover" {
+		all = append(all, found(Stop, "try again after it", "it is in a FAILOVER"))
+	}
 	if s.info["role"] != "master" {
-		all = append(all, found(Warn, "name the primary", "it is a replica of %s:%s, and a switch needs the primary", s.info["master_host"], s.info["master_port"]))
+		all = append(all, found(Stop, "name the primary", "it is a replica of %s:%s, and a switch needs the primary", s.info["master_host"], s.info["master_port"]))
 	}
 	all = append(all, examineCalls(s, user)...)
 	if s.info["config_file"] == "" {
@@ -27,12 +34,16 @@ func examineSource(s *side, user string) (all []Finding) {
 	return all
 }
 
-func examineGroup(g *side) (all []Finding) {
+func examineGroup(g *side, overwrite bool) (all []Finding) {
 	if g.info["service"] != "plain" {
 		all = append(all, found(Stop, "move to a plain group, and then run diskvctl cluster create; or "+useImport, "only a plain group can follow a source"))
 	}
 	if g.info["source_state"] == "" && slices.ContainsFunc(slices.Collect(maps.Keys(g.info)), isDatabase) {
-		all = append(all, found(Warn, "check --addr, and give migrate start --overwrite", "it has keys of its own, which the copy replaces"))
+		f := found(Stop, "check --addr; then give --overwrite to migrate check and migrate start", "it has keys of its own, which the copy replaces")
+		if overwrite {
+			f.Verdict, f.Remedy = Note, ""
+		}
+		all = append(all, f)
 	}
 	return all
 }
@@ -101,6 +112,18 @@ func examineWayBack(s *side) (all []Finding) {
 		all = append(all, found(Note, "", "%s follows without: %s", s.product(), list(lacking)))
 	}
 	return all
+}
+
+// examineTLS checks a move in which at least one side has TLS. A client has one setting for the servers before and after the switch.
+func examineTLS(source *side, atSource, atGroup bool) []Finding {
+	const text = "only the %s has TLS, so a client that connects directly or by Sentinel fails on one side of the switch"
+	switch {
+	case !atGroup:
+		return []Finding{found(Warn, "start the members with --tls-cert-file", text, "source")}
+	case !atSource:
+		return append(examineReplicaTLS(source), found(Warn, "move such clients to diskvd proxy before the switch", text, "group"))
+	}
+	return examineReplicaTLS(source)
 }
 
 // examineReplicaTLS checks that the source can follow a group with TLS after the switch.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"diskv/internal/redis/acl"
+	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 )
 
@@ -15,21 +16,56 @@ func (s *side) users() (map[string]*acl.User, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := map[string]*acl.User{}
+	all, roles := map[string]*acl.User{}, rolesIn(lines)
 	old := strings.HasPrefix(s.info["redis_version"], "6.") // a user without a rule about channels then has them all
 	for _, line := range lines.Elems {
-		words := strings.Fields(string(line.Str))
-		if len(words) < 2 {
+		text, names, _ := strings.Cut(string(line.Str), " role=")
+		for name := range strings.SplitSeq(names, ",") {
+			text += " " + roles[name]
+		}
+		words := strings.Fields(text)
+		if len(words) < 2 || words[0] != "user" {
 			continue
 		}
 		all[words[1]] = nil
 		if definition, wrong := acl.Define(words[1:], false, nil); wrong == "" {
-			if loaded, refusal := acl.New().WithAllChannels(old).Load([]string{definition}); refusal == "" {
-				all[words[1]] = loaded.Named(words[1])
-			}
+			all[words[1]] = load(definition, old)
 		}
 	}
+	s.hasRoles = len(roles) > 0
 	return all, nil
+}
+
+// rolesIn returns the roles in a reply of Valkey to ACL LIST, each as the selectors with the same rights.
+func rolesIn(lines resp.Value) map[string]string {
+	roles := map[string]string{}
+	for _, line := range lines.Elems {
+		if role, ok := strings.CutPrefix(string(line.Str), "role "); ok {
+			name, rules, _ := strings.Cut(role, " ")
+			main, _, _ := strings.Cut(rules, " (")
+			roles[name] = "(" + main + ")" + rules[len(main):]
+		}
+	}
+	return roles
+}
+
+// load returns the user of a name and its rules, or nil if diskv refuses them.
+func load(definition string, allChannels bool) *acl.User {
+	loaded, refusal := acl.New().WithAllChannels(allChannels).Load([]string{definition})
+	if refusal != "" {
+		return nil
+	}
+	name, _, _ := strings.Cut(definition, " ")
+	return loaded.Named(name)
+}
+
+// CompareUsers finds the users of the source that would notice a switch to the group. Each such finding is a Warn, or
+// a Stop if a side gives no answer. It changes nothing.
+func CompareUsers(source, group Ask) (r Report) {
+	info, _ := source("INFO", "server") // without it, the source counts as Redis 7 or later
+	findings := examineUsers(&side{name: "the source", ask: source, info: resp.InfoFields(info.Str)}, &side{name: "the group", ask: group})
+	r.add("users", "the group has all, with their passwords and rights", findings)
+	return r
 }
 
 func examineUsers(source, target *side) (all []Finding) {
@@ -49,7 +85,15 @@ func examineUsers(source, target *side) (all []Finding) {
 		if name == acl.Default { // reset would remove the password of diskvctl and of the operators
 			copyLine = "send the group ACL SETUSER default resetkeys resetchannels, followed by the rules in the user's line of ACL LIST"
 		}
-		switch theirs, own := wanted[name], present[name]; {
+		theirs, own := wanted[name], present[name]
+		kept := rights.discovery(theirs, own)
+		if len(kept) > 0 {
+			copyLine += ", and then, for Sentinel clients, " + strings.Join(kept, " ")
+		}
+		if source.hasRoles {
+			copyLine += "; " + acl.NoRoles
+		}
+		switch {
 		case theirs == nil:
 			all = append(all, found(Warn, "create it with other rules", "diskv does not understand the rules of user %q", name))
 		case own == nil:
@@ -57,7 +101,7 @@ func examineUsers(source, target *side) (all []Finding) {
 		case !admitsAll(own, theirs):
 			all = append(all, found(Warn, copyLine, "user %q has other passwords in the group, or is off", name))
 		case rulesOf(own) != rulesOf(theirs):
-			all = append(all, rights.compare(theirs, own, copyLine)...)
+			all = append(all, rights.compare(theirs, own, kept, copyLine)...)
 		}
 	}
 	return all
