@@ -71,6 +71,8 @@ A and B are addresses as in --addr, for which the flags for login and TLS hold, 
   unix://[USER[:PASSWORD]@]/PATH[?db=DATABASE&password-file=F]
   redis[s]+sentinel://[USER[:PASSWORD]@]HOST[:PORT],.../MASTER, as for migrate start
 
+A DATABASE limits the comparison to that one. Each URL may have its own, as after import --target-db.
+
 Exit status: 0 equal, 7 different, 8 no difference, but some keys never stopped changing.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.Tolerance < 0 || o.Settle < 0 || o.Listed < 0 {
@@ -143,10 +145,9 @@ func (a *app) compareServers(ctx context.Context, args []string, o compare.Optio
 	db := max(addresses[0].DB, addresses[1].DB)
 	var servers [2]*remote.Server
 	for i, address := range addresses {
-		if address.DB != remote.AllDatabases && address.DB != db {
-			return cli.Usage("compare: A and B name different databases")
+		if address.DB == remote.AllDatabases {
+			address.DB = db
 		}
-		address.DB = db
 		servers[i], err = remote.Open(ctx, address, a.timeout)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,7 +33,8 @@ const importTimeout = time.Minute
 type importRun struct {
 	*app
 	importer.Options
-	listed int // most conflicts to show
+	listed             int // most conflicts to show
+	sourceDB, targetDB int // remote.AllDatabases without the flag
 
 	draw       func(done, total int64)
 	removeBar  func()
@@ -52,7 +54,7 @@ type imported struct {
 }
 
 func (a *app) importCommand() *cobra.Command {
-	r := &importRun{app: a}
+	r := &importRun{app: a, sourceDB: remote.AllDatabases, targetDB: remote.AllDatabases}
 	cmd := &cobra.Command{
 		Use: "import SOURCE", Short: "Copy the data of a Redis or Valkey into the cluster", Args: cli.Arguments(1, 1),
 		Long: `Copy all keys, functions and indexes of a Redis or Valkey into the cluster. SOURCE is one of these:
@@ -63,7 +65,13 @@ func (a *app) importCommand() *cobra.Command {
 
 A key that the cluster has already stays as it is, unless you give --replace. After a break, run
 the same command again; add --replace if the source has changed since. Every key that is left out
-is named, and the exit status is then 7.`,
+is named, and the exit status is then 7.
+
+Each database keeps its number. To import only one, give --source-db or a URL with its number.
+--target-db then gives it another number. Function libraries belong to no database, and are always copied.`,
+		Example: `  diskvctl import dump.rdb
+  diskvctl import dump.rdb --source-db 0 --target-db 3
+  diskvctl import redis://10.0.0.1:6379/2 --target-db 0`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("timeout") {
 				a.timeout = max(a.timeout, importTimeout)
@@ -74,8 +82,34 @@ is named, and the exit status is then 7.`,
 	f := cmd.Flags()
 	f.BoolVar(&r.Check, "check", false, "change nothing; report the needed memory and the keys that would be left out")
 	f.BoolVar(&r.Replace, "replace", false, "overwrite keys, function libraries and indexes that the cluster has already")
+	f.Func("source-db", "import only the database with this `number`", databaseFlag(&r.sourceDB))
+	f.Func("target-db", "put that database into this `number` (default: its own)", databaseFlag(&r.targetDB))
 	f.IntVar(&r.listed, "list", 100, "most conflicts with existing keys to print; all are counted")
 	return cmd
+}
+
+func databaseFlag(db *int) func(string) error {
+	return func(text string) error {
+		n, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return errors.New("give the number of a database, such as 0")
+		}
+		*db = int(n)
+		return nil
+	}
+}
+
+// chooseDatabase sets the option Only, after the source has been opened.
+func (r *importRun) chooseDatabase() error {
+	switch {
+	case r.targetDB != remote.AllDatabases && r.sourceDB == remote.AllDatabases:
+		return cli.Usage("--target-db takes one database of the source: name it with --source-db")
+	case r.targetDB != remote.AllDatabases:
+		r.Only = &importer.Database{Source: r.sourceDB, Target: r.targetDB}
+	case r.sourceDB != remote.AllDatabases:
+		r.Only = &importer.Database{Source: r.sourceDB, Target: r.sourceDB}
+	}
+	return nil
 }
 
 func (r *importRun) run(ctx context.Context, name string) error {
@@ -84,6 +118,9 @@ func (r *importRun) run(ctx context.Context, name string) error {
 		return err
 	}
 	defer release()
+	if err := r.chooseDatabase(); err != nil {
+		return err
+	}
 	r.options.Connections = importer.Connections
 	connected := false
 	err = r.withClient(ctx, func(context.Context) error {
@@ -100,7 +137,7 @@ func (r *importRun) run(ctx context.Context, name string) error {
 	return err
 }
 
-// openSource also selects the kind of the progress bar.
+// openSource also selects the kind of the progress bar, and takes the database of a URL.
 func (r *importRun) openSource(ctx context.Context, name string) (source importer.Source, release func(), err error) {
 	r.draw, r.removeBar = r.Progress()
 	if input.Clean(name) == "-" {
@@ -127,6 +164,11 @@ func (r *importRun) openSource(ctx context.Context, name string) (source importe
 	if err != nil {
 		return nil, nil, err
 	}
+	if min(address.DB, r.sourceDB) != remote.AllDatabases && address.DB != r.sourceDB {
+		return nil, nil, cli.Usage("SOURCE names database %d, and --source-db names %d: omit one of them", address.DB, r.sourceDB)
+	}
+	r.sourceDB = max(r.sourceDB, address.DB)
+	address.DB = r.sourceDB
 	server, err := remote.Open(ctx, address, r.timeout)
 	if err != nil {
 		return nil, nil, err

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -141,6 +142,32 @@ func TestImportNamesTheIndexesThatItLeavesOut(t *testing.T) {
 			got := do("import", source)
 			require.Equal(t, exitDifferent, got.status, got.stderr)
 			require.Contains(t, got.stdout, text)
+		}
+	})
+}
+
+func TestImportPutsOneDatabaseIntoAnother(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		a, b := inproc.Start(t, 1), inproc.Start(t, 1)
+		do, from, to := at(t, b.Addrs...), strings.Replace(a.Addrs[0], "unix:", "unix://", 1), strings.Replace(b.Addrs[0], "unix:", "unix://", 1)
+		log := appendOnly(t, "SET k zero", "FT.CREATE other SCHEMA t TAG", "SELECT 3", "SET k three", "HSET d t x", "FT.CREATE i SCHEMA t TAG",
+			"SETRANGE large 3000000 x", "SELECT 4", "SET k four")
+		require.Equal(t, cli.ExitOK, at(t, a.Addrs...)("import", log).status)
+		for db, source := range [][]string{{log, "--source-db=3"}, {from + "?db=3"}, {from, "--source-db=3"}} {
+			got := do(slices.Concat([]string{"import", fmt.Sprint("--target-db=", db)}, source)...)
+			require.Equal(t, outcome{cli.ExitOK, "imported 3 keys and 0 function libraries, with 1 index\n", ""}, got)
+			require.Regexp(t, "^equal: compared 3 keys in 1 database.*1 index", do("compare", from+"?db=3", fmt.Sprint(to, "?db=", db)).stdout)
+		}
+		require.Contains(t, do("compare", from+"?db=4", to+"?db=0", "--settle=0").stdout, `db 4 key "k"`)
+
+		dump := saved(t, []byte("REDIS0009\xfe\x01\x00\x01a\x01v\x00\x01b\x01v\xfe\x07\x00\x01c\x01v\xff"+strings.Repeat("\x00", 8)))
+		require.Contains(t, do("import", dump, "--source-db=1", "--target-db=7").stdout, "imported 2 keys")
+		require.Contains(t, do("import", dump, "--source-db=7").stdout, "imported 1 key")
+		require.Contains(t, do("compare", to+"?db=7", to).stdout, "compared 3 keys")
+		require.Contains(t, do("import", dump, "--source-db=7", "--target-db=16").stdout, "only 16 databases")
+		for _, args := range [][]string{{dump, "--target-db=1"}, {dump, "--source-db=-1"}, {from + "?db=3", "--source-db=0"}} {
+			require.Equal(t, cli.ExitUsage, do(append([]string{"import"}, args...)...).status, args)
 		}
 	})
 }

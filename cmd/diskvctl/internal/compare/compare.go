@@ -49,8 +49,9 @@ const maxSuspects = 10_000
 type comparison struct {
 	Options
 	Report
-	ctx  context.Context
-	a, b *remote.Server
+	ctx   context.Context
+	a, b  *remote.Server
+	shift int // from the number of a database in A to its number in B
 
 	done, total int64
 	suspects    map[string]*suspect // of the present database
@@ -62,9 +63,9 @@ type suspect struct {
 	changing bool
 }
 
-// Servers compares all keys, libraries and indexes in both directions.
+// Servers compares all keys, libraries and indexes in both directions. Either both addresses name a database, or none does.
 func Servers(ctx context.Context, a, b *remote.Server, o Options) (Report, error) {
-	c := &comparison{Options: o, ctx: ctx, a: a, b: b, suspects: map[string]*suspect{}}
+	c := &comparison{Options: o, ctx: ctx, a: a, b: b, shift: b.DB - a.DB, suspects: map[string]*suspect{}}
 	databases := map[int]bool{}
 	for _, s := range []*remote.Server{a, b} {
 		sizes, err := s.Databases()
@@ -72,6 +73,7 @@ func Servers(ctx context.Context, a, b *remote.Server, o Options) (Report, error
 			return c.Report, err
 		}
 		for db, keys := range sizes {
+			db -= s.DB - a.DB
 			databases[db], c.total = true, c.total+keys
 		}
 	}
@@ -96,7 +98,7 @@ func (c *comparison) database(db int) error {
 	if err != nil {
 		return err
 	}
-	err = c.b.Scan(db, func(keys [][]byte) error {
+	err = c.b.Scan(db+c.shift, func(keys [][]byte) error {
 		inA, err := c.a.Exist(db, keys)
 		if err != nil {
 			return err
@@ -143,7 +145,7 @@ func (c *comparison) check(db int, keys [][]byte) error {
 	var errB error
 	var reading sync.WaitGroup
 	now := time.Now().UnixMilli()
-	reading.Go(func() { inB, errB = Summaries(c.b, db, keys, now) })
+	reading.Go(func() { inB, errB = Summaries(c.b, db+c.shift, keys, now) })
 	inA, errA := Summaries(c.a, db, keys, now)
 	reading.Wait()
 	if err := cmp.Or(errA, errB); err != nil {

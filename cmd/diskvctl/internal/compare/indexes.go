@@ -16,6 +16,9 @@ func (c *comparison) indexes() error {
 	if err != nil {
 		return err
 	}
+	for i := range inB {
+		inB[i].DB -= c.shift
+	}
 	report := func(i *indexdef.Info, text string) { c.report(Finding{Text: i.String() + ": " + text}) }
 	c.Indexes = len(inA)
 	for _, a := range inA {

@@ -22,8 +22,21 @@ import (
 type Options struct {
 	Replace bool // overwrite keys, libraries and indexes that differ
 	Check   bool // change nothing
+	// Only limits the keys and indexes to those of one database, unless it is nil.
+	Only *Database
 	// Found gets each finding, from one goroutine at a time.
 	Found func(Finding)
+}
+
+// Database has the numbers of one database at the source and at the target.
+type Database struct{ Source, Target int }
+
+// place returns the target's number for a database of the source, or false if the import leaves it out.
+func (d *Database) place(db int) (_ int, wanted bool) {
+	if d == nil {
+		return db, true
+	}
+	return d.Target, db == d.Source
 }
 
 // Finding is a part of the source that is not in the target as it is in the source.
@@ -78,7 +91,7 @@ type run struct {
 	filter  ingest.Filter
 	now     int64 // Unix ms, read again every few keys
 	visits  int
-	expired bool // the present key
+	skipped bool // the present key has expired, or is in another database
 	small   batcher
 	large   *largeKey // the present key, unless it is small
 	// Only a check has gauges. The pieces of a large key must meet in theirs.
@@ -195,6 +208,11 @@ func (r *run) refuse(db int, key []byte, offset int64, refusal error) {
 }
 
 func (r *run) visit(record *rdb.Record) error {
+	db, wanted := r.Only.place(record.DB)
+	if db != record.DB {
+		record = new(*record) // the source still needs its number
+		record.DB = db
+	}
 	switch record.Type {
 	case rdb.RecordFunction:
 		return r.library(record.Text)
@@ -202,15 +220,15 @@ func (r *run) visit(record *rdb.Record) error {
 		if string(record.Key) == indexdef.AuxField {
 			return r.storedIndex(record)
 		}
-		if _, notes := r.filter.Admit(record); len(notes) > 0 && !r.expired {
+		if _, notes := r.filter.Admit(record); len(notes) > 0 && !r.skipped {
 			r.found(Finding{Note: notes[0]})
 		}
 		return r.aux(record)
 	}
 	if record.First {
-		r.begin(record)
+		r.begin(record, wanted)
 	}
-	if r.expired && record.Type != rdb.RecordModuleAux {
+	if r.skipped && record.Type != rdb.RecordModuleAux {
 		return nil
 	}
 	admitted, notes := r.filter.Admit(record)
@@ -233,14 +251,14 @@ func (r *run) visit(record *rdb.Record) error {
 }
 
 // begin starts the next key. A source that has lost its connection may leave one unfinished.
-func (r *run) begin(record *rdb.Record) {
+func (r *run) begin(record *rdb.Record, wanted bool) {
 	r.abandonLarge()
 	if r.visits%256 == 0 {
 		r.now = time.Now().UnixMilli()
 	}
 	r.visits++
-	r.expired = record.Expiry != 0 && record.Expiry <= r.now
-	if r.expired {
+	r.skipped = !wanted || record.Expiry != 0 && record.Expiry <= r.now
+	if r.skipped && wanted {
 		r.count(&r.report.Expired, 1)
 	}
 }

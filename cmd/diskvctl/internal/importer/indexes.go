@@ -39,6 +39,12 @@ func (r *run) storedIndex(record *rdb.Record) error {
 
 // index creates an index with its aliases, unless the target uses one of the names otherwise.
 func (r *run) index(i *indexdef.Info) error {
+	db, wanted := r.Only.place(i.DB)
+	if !wanted {
+		return nil
+	}
+	i = new(*i)
+	i.DB = db
 	note := func(text string, omitted bool) ingest.Note {
 		return ingest.Note{DB: i.DB, Text: fmt.Sprintf("%v: %s", i, text), Omitted: omitted}
 	}
