@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"diskv/internal/sys/vfs"
 	"diskv/server"
 	"diskv/tests/support/bubble"
 )
@@ -182,5 +184,57 @@ func TestASingleNodeThatLosesItsDiskErasesNoStandby(t *testing.T) {
 		c = standby.dial(0)
 		require.Contains(t, awaitInfo(c, "source_state:stopped"), "the source has begun again without data")
 		require.Equal(t, `"v"`, c.do("GET k"))
+	})
+}
+
+func TestASourceIsNotAskedForACopyThatHasFailedTwice(t *testing.T) {
+	bubble.Parallel(t)
+	bubble.Test(t, func(t *testing.T) {
+		g, source := startGroup(t, 1), newScriptedSource(t)
+		c := g.dialLeader()
+		breakOff := func(info, sent string) {
+			source.texts = map[string]string{"INFO": info}
+			source.accept()
+			source.write("+FULLRESYNC id 1000\r\n" + sent)
+			require.NoError(t, source.conn.Close())
+		}
+		begun := "$EOF:" + strings.Repeat("m", 40) + "\r\nVALKEY081"
+		require.Equal(t, "OK", c.do(source.replicaOf()))
+		for _, accident := range []string{"run_id:a\r\ncluster_id:1", "run_id:a\r\ncluster_id:1", "run_id:b", "run_id:c"} {
+			breakOff(accident, begun)
+		}
+		breakOff("run_id:c", "")
+		require.Regexp(t, "the full copy has failed twice: .*its log has the cause.*import --check", awaitInfo(c, "source_state:stopped"))
+
+		require.Equal(t, "OK", c.do(source.replicaOf()))
+		breakOff("run_id:c", begun)
+		source.accept()
+		source.write("+FULLRESYNC id 1000\r\n" + begun + "\x17\x06routes\x00\xff" + strings.Repeat("\x00", 8) + strings.Repeat("m", 40))
+		require.Regexp(t, `key "routes" in database 0: diskv has no path hashes`, awaitInfo(c, "source_state:stopped"))
+	})
+}
+
+func TestACopyThatFillsTheDiskTwiceIsTheLast(t *testing.T) {
+	bubble.Parallel(t)
+	bubble.Test(t, func(t *testing.T) {
+		var free atomic.Int64
+		free.Store(1 << 30)
+		g := startGroup(t, 1, func(o *server.Options) {
+			o.MinFreeBytes, o.FS = 1<<20, freeSpace{vfs.OS, func() (int64, error) { return free.Load(), nil }}
+		})
+		source := newScriptedSource(t)
+		c := g.dialLeader()
+		require.Equal(t, "OK", c.do(source.replicaOf()))
+		for range 2 {
+			free.Store(1 << 30)
+			source.accept()
+			source.write("+FULLRESYNC id 1000\r\n$1000\r\nREDIS0009")
+			awaitInfo(c, "source_state:copying")
+			free.Store(1 << 19)
+			c.eventually("INFO everything", "disk_low:1", true)
+			source.write("\x00\x01k\x01v")
+			awaitInfo(c, "--min-free-bytes")
+		}
+		require.Contains(t, awaitInfo(c, "source_state:stopped"), "enlarge that disk")
 	})
 }

@@ -152,7 +152,7 @@ func TestReplicaOfAtAFollower(t *testing.T) {
 		require.Equal(t, "OK Already connected to specified master", leader.do(source.replicaOf()))
 		require.Contains(t, c.do("SET old 2"), "-READONLY ")
 
-		require.Equal(t, []string{"AUTH mover hunter2", "INFO", "REPLCONF capa eof capa psync2", "REPLCONF version 9.0.0", "PSYNC ? -1"}, source.accept())
+		require.Equal(t, []string{"AUTH mover hunter2", "INFO", "REPLCONF capa eof capa psync2", "REPLCONF version 9.2.0", "PSYNC ? -1"}, source.accept())
 		source.copy("\x00\x01n\x011")
 		source.stream("PING", "MULTI", "INCR n", "PUBLISH news hello", "EXEC")
 		source.wait()

@@ -16,6 +16,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
+	"diskv/paxos"
 	"diskv/server/node"
 )
 
@@ -24,8 +25,9 @@ const (
 	stepBytes = 256 << 10
 	// unitSlack is the size that a unit may have beside its largest value, like a client's command.
 	unitSlack = 1 << 20
-	// dialect is the release of Valkey whose RDB and commands the group understands.
-	dialect = "9.0.0"
+	// dialect is the release of Valkey whose RDB and commands the group understands. A source aborts each copy
+	// with a key that this release cannot hold, and does not tell which.
+	dialect = "9.2.0"
 )
 
 // connection is one attempt to follow the source.
@@ -37,6 +39,7 @@ type connection struct {
 
 	socket   *socket
 	info     info   // of the source before PSYNC; empty if it has refused INFO
+	copied   bool   // the source has begun a full copy
 	streamed bool   // the attempt has reached the stream
 	met      string // the siblings that the log has
 	indexes  sourceIndexes
@@ -75,6 +78,7 @@ func (c *connection) run() (err error) {
 	c.ahead.Store(c.info.offsetOf(at.ID))
 	c.link.chosen.Store(at.Offset)
 	c.loading.Store(full)
+	c.copied = full
 	beside.Go(func() { c.acknowledge(ctx) })
 	logger := c.link.node.Logger().With("source", c.address, "id", at.ID, "offset", at.Offset)
 	if full {
@@ -95,9 +99,16 @@ func (c *connection) run() (err error) {
 // lacksDisk returns an error while the group refuses growing writes.
 func lacksDisk(n *node.Node) error {
 	if member, low := n.LowDisk(); low {
-		return fmt.Errorf("the disk of member %d has less than --min-free-bytes: the import waits for free space", member)
+		return fmt.Errorf("%w: the import waits for free space", lowDiskError(member))
 	}
 	return nil
+}
+
+// lowDiskError names the member that lacks disk space.
+type lowDiskError paxos.ReplicaID
+
+func (e lowDiskError) Error() string {
+	return fmt.Sprintf("the disk of member %d has less than --min-free-bytes", paxos.ReplicaID(e))
 }
 
 // introduce learns who the source is, and tells it what the group understands.

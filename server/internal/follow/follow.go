@@ -154,6 +154,7 @@ func (f *Follower) runLink(ctx context.Context) {
 	defer f.register(0, nil)
 	defer l.end(context.Canceled)
 	l.submit(l.steps.Claim(), progress{})
+	var lastCopy failedCopy
 	for pause, attempt := firstPause, 0; ; attempt++ {
 		st, err := l.settle()
 		if err != nil {
@@ -161,6 +162,9 @@ func (f *Follower) runLink(ctx context.Context) {
 		}
 		c := &connection{link: l, state: st, address: candidate(&st, attempt), received: f.received}
 		failure := c.run()
+		if c.copied || c.streamed {
+			failure = lastCopy.note(c, failure)
+		}
 		if c.streamed {
 			pause, attempt = firstPause, -1 // the address of REPLICAOF comes first again
 		}

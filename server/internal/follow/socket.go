@@ -139,13 +139,16 @@ func (s *socket) Read(b []byte) (n int, err error) {
 	case errors.Is(err, io.EOF):
 		err = errClosed
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		err = fmt.Errorf("the source has been silent for %v", s.patience)
+		err = fmt.Errorf("%w for %v", errSilent, s.patience)
 	}
 	s.failure = plain(err)
 	return n, s.failure
 }
 
-var errClosed = errors.New("the source has closed the connection")
+var (
+	errClosed = errors.New("the source has closed the connection")
+	errSilent = errors.New("the source has been silent")
+)
 
 func (s *socket) write(b []byte) error {
 	_ = s.conn.SetWriteDeadline(time.Now().Add(silenceTime))
