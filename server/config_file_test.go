@@ -1,6 +1,7 @@
 package server_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -172,5 +173,53 @@ func TestUsersStayInTheirDatabases(t *testing.T) {
 		}
 		require.Contains(t, c.do("SELECT 16"), "out of range")
 		require.Contains(t, c.do("INFO stats"), "acl_access_denied_db:11")
+	})
+}
+
+func TestFileMayTuneValkey92AndRedis812(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startGroup(t, 1, directives(t, `
+			repl-compression no
+			repl-compression zstd
+			repl-throttling-enabled yes
+			rdbcompression lz4
+			forkless-infrastructure-enabled yes
+			forkless-policy prefer-forkless
+			cluster-replica-no-failover if-empty
+			cluster-replica-priority 3
+			hotkeys-top-k 16
+			hotkeys-sampling-percentage 5
+			hotkeys-window-seconds 2
+			maxclients-reserved 10
+			maxmemory-scripts 100mb
+			maxmemory-scripts 5%
+			priority-preemptive-poll-interval-us 500
+			priority-subnets 10.0.0.0/8 ::1/128
+			commandlog-reply-larger-than 2mb
+
+			backupdirname "backupdir"
+			backup-sealed-ttl 0
+			bitmap-default-roaring yes
+			cluster-bus-port-protected-mode no
+			config-rewrite-source-aware yes
+			hash-min-template-entries 4
+			hash-max-template-entries 64
+			hash-rdb-load-min-template-entries 4
+			hash-rdb-load-max-template-entries 64
+			hash-rdb-load-template-disassembly-threshold 2
+			io-threads-client-types normal replication-compressed
+			off-cpu-tracking yes
+			preload-file ""
+			repl-compression 3
+			repl-compression-max-latency 50
+			stream-stats yes
+
+			notify-keyspace-events gbpE
+			requirepass a`))
+		c := g.admitted(0, "AUTH a")
+		for name, value := range map[string]string{"notify-keyspace-events": "gE", "maxmemory-scripts": "5%", "repl-compression": "3"} {
+			require.Equal(t, fmt.Sprintf("[%q %q]", name, value), c.do("CONFIG GET "+name))
+		}
 	})
 }

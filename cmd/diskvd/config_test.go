@@ -70,6 +70,7 @@ func TestAddressesOfRedis(t *testing.T) {
 func TestFaultsInTheFileNameTheirLine(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeFile(t, "users", "user ada on >sesame\nuser bob on sesame")
+	writeFile(t, "roles", "role reader ~a +get")
 	for content, want := range map[string]string{
 		"maxmemroy 1gb":                                "conf:2: unknown directive maxmemroy: did you mean maxmemory?",
 		"requirepass=sesame":                           "conf:2: write a space between requirepass and its value",
@@ -92,6 +93,14 @@ func TestFaultsInTheFileNameTheirLine(t *testing.T) {
 		"user ada (+get >sesame)":                      "conf:2: user: rule 1: Syntax error",
 		"user ada\nuser ada":                           "conf:3: Duplicate user 'ada' found: join this line with conf:2",
 		"aclfile users":                                "users:2: user: rule 2: Syntax error",
+		"aclfile roles":                                "roles:1: role: diskv has no roles",
+		"role reader ~a +get":                          "conf:2: role: diskv has no roles",
+		"user ada >sesame role=reader":                 "conf:2: user: diskv has no roles",
+		"preload-file rdb:/dump.rdb":                   "conf:2: preload-file: diskv loads no file of Redis at its start",
+		"tls-alt-key-file-pass sesame":                 "conf:2: tls-alt-key-file-pass: a member presents only",
+		"tls-expected-peer-name a.example":             "conf:2: tls-expected-peer-name: diskv checks",
+		"tls-groups prime256v1":                        "conf:2: tls-groups: diskv cannot restrict",
+		"repl-compression gzip":                        "conf:2: repl-compression: argument(s) must be one of",
 		"aclfile none":                                 "aclfile: open none: no such file",
 		"requirepass sesame\npeers 127.0.0.1:7379 b:2": "needs a cluster secret",
 	} {

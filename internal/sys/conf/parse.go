@@ -15,16 +15,16 @@ import (
 func Parse(file, content string) ([]Directive, error) { return parse(file, content, false) }
 
 // ParseUsers is Parse for an ACL file. There a quote within a word is an ordinary character, as in
-// Redis, because it may be part of a password.
+// Redis, because it may be part of a password. The result has lines of users, and of the roles of Valkey.
 func ParseUsers(file, content string) ([]Directive, error) {
 	all, err := parse(file, content, true)
 	var problems Problems
 	problems.Add(err)
 	all = slices.DeleteFunc(all, func(d Directive) bool {
-		if d.Name != "user" {
+		if d.Name != "user" && d.Name != "role" {
 			problems.Add(d.Errorf("a line of an ACL file begins with the word user: write each user on one line"))
 		}
-		return d.Name != "user"
+		return d.Name != "user" && d.Name != "role"
 	})
 	return all, problems.Err()
 }

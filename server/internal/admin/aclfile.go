@@ -31,6 +31,10 @@ func (f *File) define(lines []conf.Directive, allChannels bool) (definitions []s
 	seen, all := make(map[string]conf.Directive), acl.New().WithAllChannels(allChannels)
 	var problems conf.Problems
 	for _, d := range lines {
+		if d.Name == "role" {
+			problems.Add(d.Errorf("role: %s", refusedDirectives[d.Name]))
+			continue
+		}
 		definition, wrong := acl.Define(d.Args, allChannels, f.known)
 		if wrong != "" {
 			problems.Add(d.Errorf("user: %s", wrong))

@@ -22,6 +22,9 @@ func groupSettings() (all []setting) {
 		if g.Name == keyspaceScope {
 			p.get = getScope
 		}
+		if g.Name == "notify-keyspace-events" {
+			p.respell = withoutAbsentTypes.Replace
+		}
 		if g.Name == forbiddenInScripts {
 			p = p.hide().atStart().words()
 		}
@@ -32,6 +35,9 @@ func groupSettings() (all []setting) {
 	}
 	return all
 }
+
+// withoutAbsentTypes drops the classes of events for the roaring bitmaps of Redis and the path hashes of Valkey. No key of diskv has them.
+var withoutAbsentTypes = strings.NewReplacer("b", "", "p", "")
 
 // inertAtShardmasters has the settings of a group that a shardmaster accepts and remembers, without an effect.
 var inertAtShardmasters = map[string]setting{

@@ -27,7 +27,11 @@ func inertSettings() []setting {
 		inertText("appendfilename", "appendonly.aof").atStart(),
 		inertSize("auto-aof-rewrite-min-size", "67108864"),
 		inert("auto-aof-rewrite-percentage", "100", anyCount),
+		inert("backup-sealed-ttl", "0", anyCount).in(settingdef.Seconds),
+		inertText("backupdirname", "backupdir").atStart(),
 		inertText("dbfilename", "dump.rdb"),
+		inert("forkless-infrastructure-enabled", "no", noOrYes).atStart(),
+		inert("forkless-policy", "require-fork", kv.ChoiceSyntax("require-fork", "prefer-forkless")),
 		inert("key-load-delay", "0", anyInt).in(settingdef.Microseconds).hide(),
 		inertSize("loading-process-events-interval-bytes", "2097152").hide(),
 		inert("no-appendfsync-on-rewrite", "no", noOrYes),
@@ -36,7 +40,7 @@ func inertSettings() []setting {
 		inert("rdb-save-incremental-fsync", "yes", noOrYes),
 		inert("rdb-version-check", "strict", kv.ChoiceSyntax("strict", "relaxed")),
 		inert("rdbchecksum", "yes", noOrYes).atStart(),
-		inert("rdbcompression", "yes", noOrYes),
+		inert("rdbcompression", "yes", kv.ChoiceSyntax("no", "yes", "lzf", "lz4", "zstd")),
 		inertSpelled("save", "", spellSavePoints).words(),
 		inertSpelled("shutdown-on-sigint", "default", spellShutdown).words(),
 		inertSpelled("shutdown-on-sigterm", "default", spellShutdown).words(),
@@ -46,6 +50,8 @@ func inertSettings() []setting {
 		// Replication. Members agree through the log.
 		inert("dual-channel-replication-enabled", "no", noOrYes),
 		inert("propagation-error-behavior", "ignore", kv.ChoiceSyntax("ignore", "panic", "panic-on-replicas")),
+		inertSpelled("repl-compression", "no", spellCompression),
+		inert("repl-compression-max-latency", "100", anyCount).in(settingdef.Milliseconds),
 		inert("repl-disable-tcp-nodelay", "no", noOrYes),
 		inert("repl-diskless-load", "disabled", kv.ChoiceSyntax("disabled", "on-empty-db", "swapdb", "flush-before-load", "flushdb")),
 		inert("repl-diskless-sync", "yes", noOrYes),
@@ -54,6 +60,7 @@ func inertSettings() []setting {
 		inert("repl-mptcp", "no", noOrYes).atStart(),
 		inert("repl-ping-replica-period", "10", anyCount).in(settingdef.Seconds).or("repl-ping-slave-period"),
 		inert("repl-rdb-channel", "yes", noOrYes).hide(),
+		inert("repl-throttling-enabled", "no", noOrYes),
 		inert("repl-timeout", "60", anySeconds).in(settingdef.Seconds),
 		inertText("replica-announce-ip", "").or("slave-announce-ip"),
 		inert("replica-announce-port", "0", anyPort).or("slave-announce-port"),
@@ -81,6 +88,7 @@ func inertSettings() []setting {
 		inert("cluster-announce-port", "0", anyPort),
 		inert("cluster-announce-tls-port", "0", anyPort),
 		inert("cluster-blacklist-ttl", "60", anyCount).in(settingdef.Seconds),
+		inert("cluster-bus-port-protected-mode", "yes", noOrYes),
 		inert("cluster-compatibility-sample-ratio", "0", kv.IntegerSyntax(0, 100)),
 		inertText("cluster-config-file", "nodes.conf").atStart(),
 		inert("cluster-config-save-behavior", "sync", kv.ChoiceSyntax("sync", "best-effort")),
@@ -92,7 +100,8 @@ func inertSettings() []setting {
 		inert("cluster-ping-interval", "0", anyCount).in(settingdef.Milliseconds).hide(),
 		inert("cluster-port", "0", anyPort).atStart(),
 		inert("cluster-preferred-endpoint-type", "ip", kv.ChoiceSyntax("ip", "hostname", "unknown-endpoint")),
-		inert("cluster-replica-no-failover", "no", noOrYes).or("cluster-slave-no-failover"),
+		inert("cluster-replica-no-failover", "no", kv.ChoiceSyntax("no", "yes", "if-empty")).or("cluster-slave-no-failover"),
+		inert("cluster-replica-priority", "0", anyCount),
 		inert("cluster-replica-validity-factor", "10", anyCount).or("cluster-slave-validity-factor"),
 		inert("cluster-require-full-coverage", "no", noOrYes),
 		inertSize("cluster-slot-migration-handoff-max-lag-bytes", "1048576"),
@@ -117,7 +126,13 @@ func inertSettings() []setting {
 		inert("array-slice-size", "4096", anyCount),
 		inert("array-sparse-kmax", "10", anyCount),
 		inert("array-sparse-kmin", "5", anyCount),
+		inert("bitmap-default-roaring", "no", noOrYes),
 		inert("disable-thp", "yes", noOrYes).atStart(),
+		inert("hash-max-template-entries", "0", anyCount),
+		inert("hash-min-template-entries", "0", anyCount),
+		inert("hash-rdb-load-max-template-entries", "0", anyCount),
+		inert("hash-rdb-load-min-template-entries", "0", anyCount),
+		inert("hash-rdb-load-template-disassembly-threshold", "0", anyCount),
 		inertText("hash-seed", "").atStart(),
 		inert("jemalloc-bg-thread", "yes", noOrYes),
 		inert("key-memory-histograms", "no", noOrYes),
@@ -143,15 +158,19 @@ func inertSettings() []setting {
 		inert("hz", "10", anyCount),
 		inert("io-threads", "1", kv.IntegerSyntax(1, 256)),
 		inert("io-threads-always-active", "no", noOrYes).hide(),
+		inertText("io-threads-client-types", "all").words().atStart(),
 		inert("io-threads-do-reads", "no", noOrYes),
 		inert("lookahead", "16", anyCount),
 		inert("max-new-connections-per-cycle", "10", anyCount),
 		inert("max-new-tls-connections-per-cycle", "1", anyCount),
+		inert("maxclients-reserved", "0", anyCount),
 		inert("min-io-threads-avoid-copy-reply", "7", anyCount).hide(),
 		inert("min-string-size-avoid-copy-reply", "16384", anyCount).in(settingdef.Bytes).hide(),
 		inert("min-string-size-avoid-copy-reply-threaded", "65536", anyCount).in(settingdef.Bytes).hide(),
 		inert("mptcp", "no", noOrYes).atStart(),
 		inert("prefetch-batch-max-size", "16", kv.IntegerSyntax(0, 128)),
+		inert("priority-preemptive-poll-interval-us", "2000", anyCount).in(settingdef.Microseconds),
+		inertText("priority-subnets", "").words(),
 		inertText("rdma-bind", "").words(),
 		inert("rdma-completion-vector", "-1", anyInt).atStart(),
 		inert("rdma-rx-size", "1048576", anyCount).in(settingdef.Bytes).atStart(),
@@ -169,6 +188,7 @@ func inertSettings() []setting {
 
 		// The process and its log. diskvd stays in the foreground, and notifies systemd by itself.
 		inert("always-show-logo", "no", noOrYes).atStart(),
+		inert("config-rewrite-source-aware", "no", noOrYes).hide().atStart(),
 		inert("crash-log-enabled", "yes", noOrYes),
 		inert("crash-memcheck-enabled", "yes", noOrYes),
 		alwaysSafe("daemonize", "no", noOrYes).atStart(),
@@ -177,6 +197,7 @@ func inertSettings() []setting {
 		inert("hide-user-data-from-log", "yes", noOrYes),
 		inertText("ignore-warnings", ""),
 		inert("log-timestamp-format", "iso8601", kv.ChoiceSyntax("legacy", "iso8601", "milliseconds")),
+		inert("off-cpu-tracking", "no", noOrYes),
 		inert("oom-score-adj", "no", kv.ChoiceSyntax("no", "yes", "relative", "absolute")),
 		inertSpelled("oom-score-adj-values", "0 200 800", spellScores).words(),
 		inertText("proc-title-template", "{title} {listen-addr} {server-mode}"),
@@ -195,14 +216,19 @@ func inertSettings() []setting {
 		inert("enable-module-command", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
 		inert("enable-protected-configs", "no", kv.ChoiceSyntax("no", "yes", "local")).atStart(),
 		inert("extended-redis-compatibility", "no", noOrYes),
+		inert("hotkeys-sampling-percentage", "1", kv.IntegerSyntax(1, 100)),
+		inert("hotkeys-top-k", "0", anyCount),
+		inert("hotkeys-window-seconds", "1", anySeconds).in(settingdef.Seconds),
 		inert("latency-tracking", "yes", noOrYes),
 		inertText("latency-tracking-info-percentiles", "50 99 99.9").words(),
 		inertText("locale-collate", ""),
 		inert("lua-enable-insecure-api", "no", noOrYes).or("lua-enable-deprecated-api").hide(),
 		inert("lua-replicate-commands", "yes", noOrYes).hide(),
+		inertSpelled("maxmemory-scripts", "0", spellSizeOrShare).in(settingdef.Bytes),
 		{name: "read", get: getRead},
 		inert("slowlog-entry-max-argc", "32", anyCount),
 		inertSize("slowlog-entry-max-string-len", "128"),
+		inert("stream-stats", "no", noOrYes),
 	}
 }
 
@@ -289,4 +315,21 @@ func spellSignedSize(value string) (shown, wrong string) {
 		return spellingOf(kv.IntegerSyntax(-1, math.MaxInt64))(value)
 	}
 	return spellingOf(anySize)(value)
+}
+
+// spellSizeOrShare accepts a size, or a percentage.
+func spellSizeOrShare(value string) (shown, wrong string) {
+	if percent, relative := strings.CutSuffix(value, "%"); relative {
+		shown, wrong = spellingOf(kv.IntegerSyntax(0, 100))(percent)
+		return shown + "%", wrong
+	}
+	return spellingOf(anySize)(value)
+}
+
+// spellCompression accepts the codecs of Valkey, and the levels of Redis.
+func spellCompression(value string) (shown, wrong string) {
+	if level, wrong := spellingOf(kv.IntegerSyntax(0, 22))(value); wrong == "" {
+		return level, ""
+	}
+	return spellingOf(kv.ChoiceSyntax("no", "yes", "lz4", "zstd"))(value)
 }

@@ -26,7 +26,7 @@ type setting struct {
 	name, alias string
 	def         *settingdef.Setting // nil for one without effect, or a refused one
 	unit        settingdef.Unit
-	// respell, if not nil, takes the place of unit for a value of several words; see [setting.plain].
+	// respell, if not nil, takes the place of unit for a value of several parts; see [setting.plain].
 	respell func(typed string) string
 	get     func(s *Service) string
 	// set checks a value. It returns a function that applies the value, or the reason for a

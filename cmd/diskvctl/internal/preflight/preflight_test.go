@@ -93,13 +93,14 @@ func TestSettings(t *testing.T) {
 	with := func(pairs string) *side {
 		return server("", map[string]resp.Value{"CONFIG GET": list(strings.Split(pairs, " ")...)})
 	}
-	requireFindings(t, examineSettings(with("databases 16 notify-keyspace-events g$lshzxetdaE maxmemory 0 proto-max-bulk-len 536870912 hz 5"),
+	requireFindings(t, examineSettings(with("databases 16 notify-keyspace-events g$lshzxetdabpE maxmemory 0 proto-max-bulk-len 536870912 hz 5"),
 		with("databases 16 notify-keyspace-events AKE maxmemory 9 proto-max-bulk-len 1 hz 10")))
 	requireFindings(t, examineSettings(with("databases 4"), with("databases 16")), "option set databases 4$")
 	requireFindings(t, examineSettings(with("databases 32 maxmemory 9 notify-keyspace-events AE"), with("databases 16 maxmemory 0 notify-keyspace-events gEt")),
 		"option set databases 32$", "CONFIG SET maxmemory 9$", "CONFIG SET notify-keyspace-events AE$")
 	deep, old := with("json-auto-create-deep-paths yes"), with("a b")
 	requireFindings(t, examineSettings(deep, old), "^WARN .*json-auto-create-deep-paths yes.*after the switch")
+	requireFindings(t, examineSettings(with("bitmap-default-roaring yes"), old), "^STOP .*CONFIG SET bitmap-default-roaring no$")
 	requireFindings(t, examineSettings(server("", nil), with("a b")), "^STOP it does not answer CONFIG GET")
 }
 

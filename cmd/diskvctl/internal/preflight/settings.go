@@ -40,9 +40,9 @@ func atLeast(source, group string) bool {
 	return present >= wanted
 }
 
-// hasEvents ignores the classes of modules and arrays, whose keys diskv cannot hold.
+// hasEvents ignores the classes of modules, arrays, roaring bitmaps and path hashes, whose keys diskv cannot hold.
 func hasEvents(source, group string) bool {
-	letters := strings.NewReplacer("A", "g$lshzxet", "a", "", "d", "")
+	letters := strings.NewReplacer("A", "g$lshzxet", "a", "", "b", "", "d", "", "p", "")
 	return strings.Trim(letters.Replace(source), letters.Replace(group)) == ""
 }
 
@@ -58,6 +58,10 @@ func examineSettings(source, target *side) (all []Finding) {
 	if values[0][deeppaths.Parameter] == "yes" {
 		all = append(all, found(Warn, "before the switch, make the applications create each object of a path",
 			"the source has %s yes: the group follows such writes, but after the switch they create nothing, and get nil", deeppaths.Parameter))
+	}
+	if values[0]["bitmap-default-roaring"] == "yes" {
+		all = append(all, found(Stop, "send the source CONFIG SET bitmap-default-roaring no",
+			"the source has bitmap-default-roaring yes, so its next SETBIT creates a type that diskv lacks, and stops the link"))
 	}
 	for _, p := range settings {
 		wanted, named := values[0][p.name]
