@@ -50,6 +50,7 @@ func (a *app) checkInPhase(ctx context.Context, source migrate.Source, m preflig
 	if err != nil {
 		return err
 	}
+	m.AllProxied = now.Proxied > 0 && len(now.Direct) == 0
 	report, err := a.checkMove(ctx, site, m)
 	if err != nil {
 		return err

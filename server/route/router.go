@@ -229,7 +229,7 @@ func (rt *Router) Publish(r *replica.Replica) {
 	if rt.placement != nil {
 		store := node.StoreOf(r)
 		rt.placement.describe(store, &next)
-		next.Move = store.Switchover().Summary(store.Source().Login.TLS)
+		next.Move = moveOf(store)
 		next.StandaloneReplies = next.Plain() && store.Settings().StandaloneReplies != 0
 		shown := rt.leadersSettings.of(store, next.Stateless)
 		next.RedisVersion = shown.redisVersion

@@ -6,9 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	proxies "diskv/internal/redis/relay"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
-	"diskv/internal/state/switchover"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/internal/movewait"
@@ -47,7 +47,7 @@ type View struct {
 	// ReplicatePublish is the setting replicate-publish.
 	ReplicatePublish bool
 	// Move describes diskvctl migrate. Sentinel clients and proxies get the address of its primary.
-	Move switchover.Summary
+	Move proxies.Move
 	// ClusterScope means that the group is sharded, and commands on all keys cover all groups. From level 0.8 it follows Forwards.
 	ClusterScope bool
 	// Forwards means that this member forwards the commands of its clients instead of redirecting them.

@@ -62,6 +62,14 @@ func TestMoveThroughTheProxy(t *testing.T) {
 			require.Equal(t, []struct{ Host, Name string }{{"127.0.0.1", "billing"}}, status.Direct)
 			require.Contains(t, status.Next, "give the direct clients a diskvd proxy")
 
+			require.NoError(t, direct.ACLSetUser(t.Context(), "late", "on", ">secret", "+ping").Err())
+			late := clientOf(t, &redis.Options{Addr: address, Username: "late", Password: "secret", ReadTimeout: patience})
+			require.NoError(t, late.Ping(t.Context()).Err())
+			require.Eventually(t, func() bool { return migrate("status").Proxied == 2 }, patience, 10*time.Millisecond)
+			_, err := programs.RunWith(patiently(t), variables, "diskvctl migrate switch")
+			require.ErrorContains(t, err, `the group lacks user "late", and applications use that login through a proxy`)
+			require.NoError(t, direct.ACLDelUser(t.Context(), "late").Err())
+
 			dials.Store(0)
 			for i, step := range []string{"switch", "back"} {
 				migrate(step)

@@ -3,7 +3,7 @@ package proxy
 import (
 	"time"
 
-	"diskv/internal/state/switchover"
+	"diskv/internal/redis/relay"
 )
 
 // During diskvctl migrate, either the group or a Redis takes the commands. Services can then move to the proxy one by one,
@@ -15,16 +15,12 @@ import (
 //
 // The proxy may believe in the wrong side for a moment. That loses no write, because the tool never lets both sides accept one.
 
-// MaxHold is the time for which a new connection waits for its side. It bounds the effect of a tool that has died in a switch.
+// MaxHold is the time for which a new connection waits for the first answer of a member, or for a Redis that is no primary.
 const MaxHold = 3 * time.Second
-
-// holds has that time for the phases of the way back. Redis is a primary a moment before it accepts writes. The phase then
-// lasts until the Sentinels are restored, which no application has to await.
-var holds = map[switchover.Phase]time.Duration{switchover.Returning: MaxHold, switchover.Restoring: 300 * time.Millisecond}
 
 // sides is the knowledge about a move.
 type sides struct {
-	switchover.Summary
+	relay.Move
 	holdUntil time.Duration
 }
 
@@ -37,17 +33,17 @@ func (m *Members) noteMove(who *member) {
 	if who.move.Version < known.Version || who.move.Version == known.Version && (who != m.current || !who.ready) {
 		return
 	}
-	if known.Phase != who.move.Phase {
-		known.holdUntil = m.now + holds[who.move.Phase]
+	if known.Hold != who.move.Hold {
+		known.holdUntil = m.now + who.move.Hold
 	}
-	known.Summary = who.move
+	known.Move = who.move
 }
 
 // Redis returns the server that takes the commands in the group's place, or the zero value.
-func (m *Members) Redis() switchover.Primary { return m.sides.Primary }
+func (m *Members) Redis() relay.Primary { return m.sides.Primary }
 
 // Settled reports whether new connections belong to the group, and no move can change that.
-func (m *Members) Settled() bool { return m.sides.Phase == switchover.None && !m.Holds() }
+func (m *Members) Settled() bool { return !m.sides.Open && !m.Holds() }
 
 // Holds reports whether new connections should wait, because no member has answered yet, or Redis is about to take over.
 func (m *Members) Holds() bool {

@@ -13,8 +13,8 @@ import (
 
 	"diskv/internal/redis/deeppaths"
 	"diskv/internal/redis/indexdef"
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
-	"diskv/internal/state/switchover"
 	"diskv/internal/state/upstream"
 	"diskv/paxos"
 	"diskv/server/node"
@@ -254,7 +254,7 @@ func (c *connection) measure(ctx context.Context, id string) {
 	for len(c.info) > 0 {
 		s, err := dial(ctx, c.link.node.Options(), c.address, &c.state, buffer)
 		if err == nil {
-			s.setName(switchover.MemberName)
+			s.setName(relay.MemberName)
 			c.poll(ctx, s, id)
 			s.close()
 		}

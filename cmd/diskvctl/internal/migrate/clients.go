@@ -9,7 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"diskv/internal/state/switchover"
+	"diskv/cmd/diskvctl/internal/preflight"
+	"diskv/internal/redis/relay"
+	"diskv/internal/redis/resp"
 )
 
 // Client describes the connections to Redis that have the same origin.
@@ -57,7 +59,7 @@ func parseClients(text, own string) clientList {
 			name, value, _ := strings.Cut(word, "=")
 			f[name] = value
 		}
-		ids, isRoster := switchover.ParseRoster(f["name"])
+		ids, isRoster := relay.ParseRoster(f["name"])
 		listed = append(listed, ids...)
 		if isRoster || f["id"] == own || strings.ContainsAny(f["flags"], "SM") || isServer(f["name"]) {
 			continue
@@ -77,7 +79,7 @@ func parseClients(text, own string) clientList {
 // isServer reports whether a client has the name of a member, or of a link of Sentinel, such as sentinel-1f2e3d4c-cmd.
 func isServer(name string) bool {
 	isSentinel := strings.HasPrefix(name, "sentinel-") && (strings.HasSuffix(name, "-cmd") || strings.HasSuffix(name, "-pubsub"))
-	return isSentinel || name == switchover.MemberName
+	return isSentinel || name == relay.MemberName
 }
 
 // describeClients adds the clients of the source to a status. A proxy lists a new connection only after a moment, so a connection
@@ -91,7 +93,7 @@ func (m *Move) describeClients(ctx context.Context, s *Status) {
 	first, _ := source.clients()
 	last := first
 	if len(first.direct) > 0 {
-		_ = m.out.sleep(ctx, 3*switchover.RosterInterval)
+		_ = m.out.sleep(ctx, 3*relay.RosterInterval)
 		last, _ = source.clients()
 	}
 	counts := map[Client]int{}
@@ -106,4 +108,21 @@ func (m *Move) describeClients(ctx context.Context, s *Status) {
 	}
 	slices.SortFunc(s.Direct, func(a, b Client) int { return cmp.Compare(a.String(), b.String()) })
 	s.Proxied = len(last.proxied)
+}
+
+// requireLogins refuses a switch that would lock out the clients of a proxy, which keep their logins.
+func (m *Move) requireLogins(ctx context.Context, old *server) error {
+	all, _ := old.clients() // without the right to CLIENT LIST, migrate check has to suffice
+	var users []string
+	for _, c := range all.proxied {
+		users = append(users, c.User)
+	}
+	if len(users) == 0 {
+		return nil
+	}
+	askGroup := func(words ...string) (resp.Value, error) { return m.group.ask(ctx, words...) }
+	if findings := preflight.LockedOut(old.ask, askGroup, users); len(findings) > 0 {
+		return fmt.Errorf("%s, and applications use that login through a proxy: %s", findings[0].Text, findings[0].Remedy)
+	}
+	return nil
 }

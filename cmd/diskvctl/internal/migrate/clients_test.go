@@ -3,17 +3,17 @@ package migrate
 import (
 	"testing"
 
-	"github.com/stretchr/testify/require"
+	"diskv/internal/redis/relay"
 
-	"diskv/internal/state/switchover"
+	"github.com/stretchr/testify/require"
 )
 
 func TestOnlyApplicationsWithoutAProxyAreDirect(t *testing.T) {
 	all := parseClients(`id=1 addr=10.0.0.2:1 name= flags=S user=default
 id=2 addr=10.0.0.2:2 name=sentinel-1f2e3d4c-pubsub flags=P user=default
-id=3 addr=10.0.0.11:3 name=`+switchover.MemberName+` flags=N user=default
+id=3 addr=10.0.0.11:3 name=`+relay.MemberName+` flags=N user=default
 id=4 addr=10.0.0.7:4 name=bull:cQ== flags=b user=app lib-name=ioredis
-id=5 addr=10.0.0.7:5 name=`+switchover.RosterName([]int64{4, 99})+` flags=N user=app
+id=5 addr=10.0.0.7:5 name=`+relay.RosterName([]int64{4, 99})+` flags=N user=app
 id=6 addr=10.0.0.7:6 name=bull:cQ== flags=b user=app lib-name=ioredis
 id=7 addr=[::1]:7 name= flags=N user=default
 id=8 addr=10.0.0.9:8 name= flags=N user=default

@@ -30,7 +30,7 @@ var nextSteps = map[switchover.Phase]string{
 	switchover.Following: "run diskvctl migrate switch",
 	switchover.Switching: "repeat diskvctl migrate switch",
 	switchover.Undoing:   "repeat diskvctl migrate switch, or stay with Redis by diskvctl migrate back",
-	switchover.Switched:  "stay by stopping Redis and running diskvctl migrate finish, or run diskvctl migrate back",
+	switchover.Switched:  "to stay with diskv, stop Redis and run diskvctl migrate finish; to return, run diskvctl migrate back",
 	switchover.Returning: "repeat diskvctl migrate back",
 	switchover.Restoring: "repeat diskvctl migrate back",
 	switchover.Returned:  "give the applications their old addresses, and stop the proxies and diskv; or run diskvctl migrate switch again",
@@ -77,9 +77,10 @@ func (s *Status) describeFollowing(phase switchover.Phase, own info) {
 	case phase == switchover.Returned:
 	case state != "streaming":
 		s.Next = "wait for the link: diskvctl migrate start shows its progress, and can name another server"
-	case len(s.Direct) > 0 && len(s.Sentinels) > 0:
+	case s.Proxied > 0 && len(s.Direct) == 0:
+	case len(s.Sentinels) > 0:
 		s.Next = "give the direct clients a diskvd proxy or the Sentinel addresses of diskv, and then " + s.Next
-	case len(s.Direct) > 0:
+	default:
 		s.Next = "give the direct clients a diskvd proxy, and then " + s.Next
 	}
 }
@@ -103,7 +104,7 @@ func (m *Move) describeOld(ctx context.Context, s *Status, own info) {
 	default:
 		s.Link = fmt.Sprintf("%s follows %s, %d bytes behind", g.Source, i.primary(), max(own.end().Offset-i.end().Offset, 0))
 		if len(s.Direct) > 0 {
-			s.Next = "Redis refuses the writes of its direct clients, so give them a diskvd proxy now, or " + strings.Join(g.members, ", ") + "; later " + s.Next
+			s.Next = "Redis refuses the writes of its direct clients, so give them a diskvd proxy now, or " + strings.Join(g.members, ", ") + "; " + s.Next
 		}
 	}
 	if g.Phase.Unfinished() {

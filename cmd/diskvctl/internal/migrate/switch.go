@@ -120,6 +120,9 @@ func (m *Move) prepareSwitch(ctx context.Context, old *server, i info, all surve
 	if err := m.requireDatabases(ctx, old); err != nil {
 		return err
 	}
+	if err := m.requireLogins(ctx, old); err != nil {
+		return err
+	}
 	if m.Login.TLS {
 		if obstacle, remedy := remote.ReplicaTLSObstacle(old.ask); obstacle != "" {
 			return fmt.Errorf("%s %s, and cannot follow the group: %s", old.address, obstacle, remedy)

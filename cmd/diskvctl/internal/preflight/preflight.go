@@ -32,6 +32,8 @@ type Move struct {
 
 	// Overwrite permits the copy to replace the group's own keys.
 	Overwrite bool
+	// AllProxied means that the source has clients, and that all of them come through proxies.
+	AllProxied bool
 	// SkipData leaves out the reading of all keys, as for a group that has them already.
 	SkipData bool
 	// Progress gets the number of keys that have been read, and their expected number. It may be nil.
@@ -63,6 +65,8 @@ type Finding struct {
 	Remedy  string  `json:"remedy,omitempty"`
 	// Unknown marks the Stop of a check that got no answer.
 	Unknown bool `json:"unknown,omitempty"`
+
+	lockedOut string // the user whose login the group would refuse
 }
 
 // Report has at least one finding for each check.
@@ -174,11 +178,15 @@ func Check(ctx context.Context, m Move) (r Report, _ error) {
 	}
 	r.add("commands", "diskv has all that the source has counted", examineCommands(source, target))
 	r.add("settings", "those that applications notice are equal", examineSettings(source, target))
-	r = append(r, CompareUsers(source.ask, target.ask)...)
+	r.add("users", "the group has all, with their passwords and rights", examineUsers(source, target))
 	if m.Source.TLS != nil || m.Target.TLS != nil {
-		r.add("TLS", "both sides have it, and the source has the files to follow the group", examineTLS(source, m.Source.TLS != nil, m.Target.TLS != nil))
+		r.add("TLS", "the clients and the source can use both sides", examineTLS(source, m.Source.TLS != nil, m.Target.TLS != nil, m.AllProxied))
 	}
-	r.add("Sentinel", "", examineSentinels(m.Sentinels, source, target, sentinelPorts(ctx, &m)))
+	if m.AllProxied && m.Sentinels != nil {
+		r.add("Sentinel", "all clients use proxies, which need none", nil)
+	} else {
+		r.add("Sentinel", "", examineSentinels(m.Sentinels, source, target, sentinelPorts(ctx, &m)))
+	}
 	r.add("way back", source.product()+" can hold everything that diskv can", examineWayBack(source))
 	return r, context.Cause(ctx)
 }

@@ -165,7 +165,7 @@ func TestSentinels(t *testing.T) {
 
 func TestWayBack(t *testing.T) {
 	requireFindings(t, examineWayBack(server("redis_version=5.0.7", nil)), "^STOP .*upgrade it to 6.2")
-	requireFindings(t, examineWayBack(server("redis_version=7.0.15", nil)), "^note Redis 7.0.15 stops .*hash fields that expire", "^note .*follows without")
+	requireFindings(t, examineWayBack(server("redis_version=7.0.15", nil)), "^note .*Redis 7.0.15 can follow only if .*hash fields that expire", "^note .*does not get these")
 }
 
 func TestSourceNeedsCertificatesToFollowAGroupWithTLS(t *testing.T) {
@@ -179,9 +179,10 @@ func TestSourceNeedsCertificatesToFollowAGroupWithTLS(t *testing.T) {
 
 func TestOneSideWithTLSIsAWarning(t *testing.T) {
 	source := server("", map[string]resp.Value{"CONFIG GET": list("tls-replication", "no", "tls-cert-file", "c", "tls-key-file", "k", "tls-ca-cert-dir", "d")})
-	requireFindings(t, examineTLS(source, true, true))
-	requireFindings(t, examineTLS(source, false, true), "^WARN only the group has TLS.*directly or by Sentinel.*diskvd proxy before the switch$")
-	requireFindings(t, examineTLS(source, true, false), "^WARN only the source has TLS.*directly or by Sentinel.*--tls-cert-file$")
+	requireFindings(t, examineTLS(source, true, true, false))
+	requireFindings(t, examineTLS(source, false, true, true))
+	requireFindings(t, examineTLS(source, false, true, false), "^WARN only the group has TLS.*directly or by Sentinel.*diskvd proxy before the switch$")
+	requireFindings(t, examineTLS(source, true, false, false), "^WARN only the source has TLS.*directly or by Sentinel.*--tls-cert-file$")
 }
 
 func TestAdviceKeepsTheRightsOfSentinelClients(t *testing.T) {
@@ -196,7 +197,7 @@ func TestAdviceKeepsTheRightsOfSentinelClients(t *testing.T) {
 		{"~* &* +get", "~* &* +info -@dangerous", "ACL LIST$"},
 	} {
 		source := withUsers("", "user app on "+c.theirs)
-		got := CompareUsers(source.ask, withUsers("", "user app on "+c.own).ask).With(Warn, Stop)
+		got := Report(examineUsers(source, withUsers("", "user app on "+c.own))).With(Warn, Stop)
 		if c.want == "" {
 			requireFindings(t, got)
 			continue
@@ -236,4 +237,10 @@ func TestEachMemberMustReachTheSameSource(t *testing.T) {
 	}
 	start.Source = "127.0.0.1:6379"
 	requireFindings(t, examineMembers(start, source, []attempt{{"a", list("", "connection refused", ""), nil}}), "loopback address means the member's own machine")
+}
+
+func TestOnlyARefusedLoginLocksAUserOut(t *testing.T) {
+	source := withUsers("", "user absent on >a", "user other on >a", "user narrower on >a ~* +@all", "user unused on >a")
+	group := withUsers("", "user other on >b", "user narrower on >a ~* +get")
+	requireFindings(t, LockedOut(source.ask, group.ask, []string{"absent", "other", "narrower"}), `lacks user "absent"`, `"other" has other passwords`)
 }

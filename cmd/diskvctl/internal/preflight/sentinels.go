@@ -42,7 +42,7 @@ func examineSentinels(s *Sentinels, source, target *side, p ports) (all []Findin
 		if len(reply.Elems) == 2 && reply.Elems[1].Int > 0 {
 			return []Finding{found(Stop, "name them in a URL that begins with redis+sentinel://", "Sentinels watch the source, and would undo a switch")}
 		}
-		return []Finding{found(Note, "", "none watches the source, so applications need a new address at the switch")}
+		return []Finding{found(Note, "", "none watches the source, so applications without diskvd proxy need a new address at the switch")}
 	}
 	if name := groupopt.Unquote(target.info["option_sentinel_name"]); name != s.Master {
 		all = append(all, found(Note, "migrate start runs diskvctl option set sentinel-name "+input.ShellWord(s.Master), "applications ask for %q, and the group answers for %q", s.Master, name))
@@ -56,7 +56,7 @@ func examineSentinels(s *Sentinels, source, target *side, p ports) (all []Findin
 	case s.Password != "" && (!users[user].Accepts(acl.Hash(s.Password)) || s.User == "" && !needsLogin):
 		all = append(all, found(Warn, "add that password with ACL SETUSER, or change it in the applications", "user %q of the group lacks the password of the Sentinels", user))
 	case s.Password == "" && needsLogin && len(p.closed) > 0:
-		all = append(all, found(Warn, "start them with --sentinel-listen HOST:26379",
+		all = append(all, found(Warn, "move the clients to diskvd proxy before the switch, or start the members with --sentinel-listen HOST:26379",
 			"the Sentinels have no password, and only a Sentinel port can answer without one, which %s lack", strings.Join(p.closed, ", ")))
 	case s.Password == "" && needsLogin && len(p.unknown) > 0:
 		all = append(all, unanswered("see diskvctl status", "it is unknown whether these members have a Sentinel port: %s", strings.Join(p.unknown, ", ")))

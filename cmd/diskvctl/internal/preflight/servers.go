@@ -101,29 +101,36 @@ func examineWayBack(s *side) (all []Finding) {
 	list := func(features rdb.Features) string {
 		var texts []string
 		for f := range features.Each() {
-			texts = append(texts, f.String())
+			text := f.String()
+			if f == rdb.ValkeyLibraries { // its own text belongs to the log
+				text = "function libraries written for Valkey, as with server.call instead of redis.call"
+			}
+			texts = append(texts, text)
 		}
 		return strings.Join(texts, "; ")
 	}
 	if lacking := dialect.Lacks() & rdb.Essential; lacking != 0 {
-		all = append(all, found(Note, "", "%s stops following when the group gets: %s", s.product(), list(lacking)))
+		all = append(all, found(Note, "", "after the switch, %s can follow only if no application stores these: %s", s.product(), list(lacking)))
 	}
 	if lacking := dialect.Lacks() &^ rdb.Essential; lacking != 0 {
-		all = append(all, found(Note, "", "%s follows without: %s", s.product(), list(lacking)))
+		all = append(all, found(Note, "", "after the switch, %s does not get these: %s", s.product(), list(lacking)))
 	}
 	return all
 }
 
 // examineTLS checks a move in which at least one side has TLS. A client has one setting for the servers before and after the switch.
-func examineTLS(source *side, atSource, atGroup bool) []Finding {
+func examineTLS(source *side, atSource, atGroup, allProxied bool) (all []Finding) {
 	const text = "only the %s has TLS, so a client that connects directly or by Sentinel fails on one side of the switch"
+	if atGroup {
+		all = examineReplicaTLS(source)
+	}
 	switch {
 	case !atGroup:
-		return []Finding{found(Warn, "start the members with --tls-cert-file", text, "source")}
-	case !atSource:
-		return append(examineReplicaTLS(source), found(Warn, "move such clients to diskvd proxy before the switch", text, "group"))
+		return append(all, found(Warn, "start the members with --tls-cert-file", text, "source"))
+	case !atSource && !allProxied:
+		return append(all, found(Warn, "move such clients to diskvd proxy before the switch", text, "group"))
 	}
-	return examineReplicaTLS(source)
+	return all
 }
 
 // examineReplicaTLS checks that the source can follow a group with TLS after the switch.

@@ -59,13 +59,10 @@ func load(definition string, allChannels bool) *acl.User {
 	return loaded.Named(name)
 }
 
-// CompareUsers finds the users of the source that would notice a switch to the group. Each such finding is a Warn, or
-// a Stop if a side gives no answer. It changes nothing.
-func CompareUsers(source, group Ask) (r Report) {
-	info, _ := source("INFO", "server") // without it, the source counts as Redis 7 or later
-	findings := examineUsers(&side{name: "the source", ask: source, info: resp.InfoFields(info.Str)}, &side{name: "the group", ask: group})
-	r.add("users", "the group has all, with their passwords and rights", findings)
-	return r
+// LockedOut returns a finding for each of some users of the source whose login the group would refuse.
+func LockedOut(source, group Ask, users []string) []Finding {
+	findings := examineUsers(&side{ask: source}, &side{ask: group})
+	return slices.DeleteFunc(findings, func(f Finding) bool { return !slices.Contains(users, f.lockedOut) })
 }
 
 func examineUsers(source, target *side) (all []Finding) {
@@ -97,14 +94,20 @@ func examineUsers(source, target *side) (all []Finding) {
 		case theirs == nil:
 			all = append(all, found(Warn, "create it with other rules", "diskv does not understand the rules of user %q", name))
 		case own == nil:
-			all = append(all, found(Warn, copyLine, "the group lacks user %q", name))
+			all = append(all, lockOut(name, copyLine, "the group lacks user %q"))
 		case !admitsAll(own, theirs):
-			all = append(all, found(Warn, copyLine, "user %q has other passwords in the group, or is off", name))
+			all = append(all, lockOut(name, copyLine, "user %q has other passwords in the group, or is off"))
 		case rulesOf(own) != rulesOf(theirs):
 			all = append(all, rights.compare(theirs, own, kept, copyLine)...)
 		}
 	}
 	return all
+}
+
+func lockOut(user, remedy, format string) Finding {
+	f := found(Warn, remedy, format, user)
+	f.lockedOut = user
+	return f
 }
 
 // admitsAll reports whether every login to one user also succeeds with another. A password alone is an

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
-	"diskv/internal/state/switchover"
 )
 
 // diskvctl migrate status names the clients that use Redis directly, so it must know those of the proxies. An address does not
@@ -42,7 +42,7 @@ func (s *Server) roster(d *side) (ids []int64, login [][]byte) {
 
 // keepRoster lists the pipes at Redis, until the side ends.
 func (s *Server) keepRoster(d *side) {
-	for wait(d.ctx, switchover.RosterInterval) == nil {
+	for wait(d.ctx, relay.RosterInterval) == nil {
 		if ids, login := s.roster(d); len(ids) > 0 {
 			s.showRoster(d, login)
 		}
@@ -68,11 +68,11 @@ func (s *Server) showRoster(d *side, login [][]byte) {
 	var shown []int64
 	for ids, _ := s.roster(d); err == nil && len(ids) > 0; ids, _ = s.roster(d) {
 		if !slices.Equal(ids, shown) {
-			_, err = q.ask(resp.Words("HELLO 2 SETNAME " + switchover.RosterName(ids)))
+			_, err = q.ask(resp.Words("HELLO 2 SETNAME " + relay.RosterName(ids)))
 			shown = ids
 		}
 		if err == nil {
-			err = q.idle(switchover.RosterInterval)
+			err = q.idle(relay.RosterInterval)
 		}
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/verdict"
-	"diskv/internal/state/switchover"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
@@ -104,7 +104,7 @@ func New(o Options) *Server {
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.accepting, s.stopAccepting = context.WithCancel(s.ctx)
-	s.side = s.newSide(switchover.Primary{})
+	s.side = s.newSide(relay.Primary{})
 	s.core = proxy.New(proxy.Options{
 		Members: o.Members, Catalog: kv.ProxyCatalog(), Name: rand.Text(), Patience: o.Patience, MaxBuffers: o.MaxBuffers, CloseOnGap: o.CloseOnGap,
 	})

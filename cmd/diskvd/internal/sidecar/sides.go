@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"diskv/internal/redis/proxy"
+	"diskv/internal/redis/relay"
 	"diskv/internal/redis/resp"
-	"diskv/internal/state/switchover"
 )
 
 // This file directs each connection that arrives during a move to Redis or to the group. Package proxy explains the two sides.
@@ -22,14 +22,14 @@ const (
 
 // side is the time in which one server, or the group, takes the commands. The server's lock guards pipes and warned.
 type side struct {
-	redis  switchover.Primary // zero: the group
-	ctx    context.Context    //nolint:containedctx // ends its pipes
+	redis  relay.Primary   // zero: the group
+	ctx    context.Context //nolint:containedctx // ends its pipes
 	end    context.CancelFunc
 	pipes  map[*pipe]bool
 	warned time.Time // the last time at which the log has named a failure
 }
 
-func (s *Server) newSide(redis switchover.Primary) *side {
+func (s *Server) newSide(redis relay.Primary) *side {
 	d := &side{redis: redis, pipes: make(map[*pipe]bool)}
 	d.ctx, d.end = context.WithCancel(s.accepting)
 	return d

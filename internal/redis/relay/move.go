@@ -1,17 +1,18 @@
-package switchover
+package relay
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// Summary is the part of a [State] that directs the applications. A member shows it to proxies, without a login.
-type Summary struct {
-	Version uint64
-	Phase   Phase
+// Move is what a member tells the proxies about diskvctl migrate, in its identity.
+type Move struct {
+	Version uint64 // grows with each phase; 0: the group has never moved
+	Open    bool   // the move has not ended, so the side may change
 	Primary Primary
+	// Hold is the time for which new connections should wait, counted from the first answer that names it.
+	Hold time.Duration
 }
 
 // Primary is the Redis that takes the applications' commands. The zero value means that the group takes them.
@@ -20,25 +21,21 @@ type Primary struct {
 	TLS     bool
 }
 
-// Summary returns the summary of a move whose source needs TLS, or not.
-func (s *State) Summary(tls bool) Summary {
-	return Summary{Version: s.Version, Phase: s.Phase, Primary: Primary{Address: s.Primary(), TLS: tls && s.Phase.Follows()}}
-}
-
-// AppendFields appends the names and values for a member's identity. A group that has never moved has none.
-func (s Summary) AppendFields(fields []string) []string {
-	if s.Version == 0 {
+// AppendFields appends the names and values for an identity.
+func (m Move) AppendFields(fields []string) []string {
+	if m.Version == 0 {
 		return fields
 	}
-	return append(fields, "move_version", strconv.FormatUint(s.Version, 10), "move_phase", s.Phase.String(),
-		"source", s.Primary.Address, "source_tls", strconv.FormatBool(s.Primary.TLS))
+	return append(fields, "move_version", strconv.FormatUint(m.Version, 10), "move_open", strconv.FormatBool(m.Open), "move_hold", m.Hold.String(),
+		"source", m.Primary.Address, "source_tls", strconv.FormatBool(m.Primary.TLS))
 }
 
-// ParseSummary reads the fields of an identity.
-func ParseSummary(fields map[string]string) Summary {
+// ParseMove reads the fields of an identity.
+func ParseMove(fields map[string]string) Move {
 	version, _ := strconv.ParseUint(fields["move_version"], 10, 64)
-	phase := max(slices.Index(phaseWords[:], fields["move_phase"]), 0)
-	return Summary{Version: version, Phase: Phase(phase), Primary: Primary{Address: fields["source"], TLS: fields["source_tls"] == "true"}}
+	hold, _ := time.ParseDuration(fields["move_hold"])
+	primary := Primary{Address: fields["source"], TLS: fields["source_tls"] == "true"}
+	return Move{Version: version, Open: fields["move_open"] == "true", Primary: primary, Hold: hold}
 }
 
 // MemberName is the client name of the connection on which a member asks its source for the lag.
@@ -66,5 +63,5 @@ func ParseRoster(name string) (ids []string, isRoster bool) {
 	if !isRoster {
 		return nil, false
 	}
-	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' }), true
+	return strings.Split(strings.TrimSuffix(list, ","), ","), true
 }
