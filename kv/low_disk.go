@@ -2,6 +2,7 @@ package kv
 
 import (
 	"diskv/internal/redis/verdict"
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/exec"
 	"diskv/kv/internal/shortage"
@@ -30,8 +31,9 @@ func (p *Prepared) TakesLowDiskStamp() bool {
 }
 
 // OnlyMoves reports whether a command outside scripts needs more space only to move elements, which is no growth.
+// At an earlier feature level, the state may refuse it all the same.
 func (p *Prepared) OnlyMoves() bool {
-	return p.spec != nil && shortage.OnlyMoves(p.spec, p.Command.Args, p.transaction)
+	return p.spec != nil && shortage.OnlyMoves(release.Current, p.spec, p.Command.Args, p.transaction)
 }
 
 // LoggedBytes returns about the size of the log that this store has applied.

@@ -20,6 +20,10 @@ const LongKeyArguments = Fifth
 // XGROUP CREATE and CREATECONSUMER pass if they create nothing.
 const DrainingWorkers = Sixth
 
+// EverySecondStep lets more writes of workers pass full memory and a low disk: jobs above 1 MiB, jobs of Sidekiq that were
+// scheduled under a second ahead, and the bindings with which a worker of Celery 5.7 starts.
+const EverySecondStep = Eighth
+
 // LightScripts counts a stored script with its source, and a library with its memory, instead of the work of their compilation.
 // Loaded scripts get a share of the limit, and a transaction pays for each change of its script. The scripts of EVAL have some
 // memory outside the limit, so EVAL keeps its script also when memory is full, or the limit is small.

@@ -102,7 +102,7 @@ func (m *Memory) LacksFor(spec *command.Spec, args [][]byte, t *request.Transact
 		return false
 	case !movesFreely(m.Level, spec, args, t):
 		return true
-	case completesMove(spec, args, t):
+	case completesMove(m.Level, spec, args, t):
 		return m.hasDrawn(2 * drainReserveBytes)
 	}
 	return m.BeyondDrainReserve()
@@ -110,23 +110,23 @@ func (m *Memory) LacksFor(spec *command.Spec, args [][]byte, t *request.Transact
 
 // movesFreely reports whether such a command counts as no growth.
 func movesFreely(level release.Level, spec *command.Spec, args [][]byte, t *request.Transaction) bool {
-	return level >= release.DrainingWorkers && OnlyMoves(spec, args, t)
+	return level >= release.DrainingWorkers && OnlyMoves(level, spec, args, t)
 }
 
 // OnlyMoves reports whether a command or transaction needs more space only to move elements.
-func OnlyMoves(spec *command.Spec, args [][]byte, t *request.Transaction) bool {
+func OnlyMoves(level release.Level, spec *command.Spec, args [][]byte, t *request.Transaction) bool {
 	if t != nil {
-		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !OnlyMoves(c.Spec, c.Args, nil) })
+		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !OnlyMoves(level, c.Spec, c.Args, nil) })
 	}
-	return spec.Flags&command.DenyOOM == 0 || spec.Flags&command.Moves != 0 || isSecondStep(spec, args)
+	return spec.Flags&command.DenyOOM == 0 || spec.Flags&command.Moves != 0 || isSecondStepAt(level, spec, args)
 }
 
 // completesMove reports whether a command or transaction needs more space only for the second step of a move: see drain_libraries.go.
-func completesMove(spec *command.Spec, args [][]byte, t *request.Transaction) bool {
+func completesMove(level release.Level, spec *command.Spec, args [][]byte, t *request.Transaction) bool {
 	if t != nil {
-		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !completesMove(c.Spec, c.Args, nil) })
+		return !slices.ContainsFunc(t.Commands, func(c request.Part) bool { return !completesMove(level, c.Spec, c.Args, nil) })
 	}
-	return spec.Flags&command.DenyOOM == 0 || isSecondStep(spec, args)
+	return spec.Flags&command.DenyOOM == 0 || isSecondStepAt(level, spec, args)
 }
 
 // A worker begins with XGROUP CREATE, and expects OK or BUSYGROUP. If a shortage refused that, a worker that restarts could not

@@ -18,13 +18,14 @@ func isFirstStep(spec *command.Spec, args [][]byte) bool {
 	})
 }
 
-// isSecondStep reports whether a command stores a job that a worker has taken, or that has come due.
+// isSecondStep reports whether a command stores a job that a worker has taken, or that has come due. Full memory, a low disk and
+// max-list-bytes all spare such a command.
 func isSecondStep(spec *command.Spec, args [][]byte) bool {
 	return savesTakenJob(spec, args) || enqueuesDueJob(spec, args)
 }
 
 func savesTakenJob(spec *command.Spec, args [][]byte) bool {
-	return isCeleryBookkeeping(spec, args) || returnsCeleryTask(spec, args) || returnsSidekiqJob(spec, args)
+	return declaresCeleryQueue(spec, args) || isCeleryBookkeeping(spec, args) || returnsCeleryTask(spec, args) || returnsSidekiqJob(spec, args)
 }
 
 // isCeleryBookkeeping reports whether a command is one with which a worker of Celery starts, or records a task that it has popped.
@@ -36,10 +37,14 @@ func isCeleryBookkeeping(spec *command.Spec, args [][]byte) bool {
 		return bytes.HasSuffix(args[1], []byte("unacked_index"))
 	case "set":
 		return bytes.HasSuffix(args[1], []byte("unacked_mutex"))
-	case "sadd":
-		return bytes.Contains(args[1], []byte("_kombu.binding."))
 	}
 	return false
+}
+
+// declaresCeleryQueue reports whether a command binds a queue to its exchange. A worker exits if that fails. Up to Celery 5.6 it writes only
+// _kombu.binding.EXCHANGE. Later ones add _kombu.binding_permanent.EXCHANGE, or in a script _kombu.binding_deadlines.
+func declaresCeleryQueue(spec *command.Spec, args [][]byte) bool {
+	return (spec.Name == "sadd" || spec.Name == "zadd") && bytes.Contains(args[1], []byte("_kombu.binding"))
 }
 
 // returnsCeleryTask reports whether a command pushes a task for a retry, or one that its worker has not finished.
@@ -94,25 +99,29 @@ type job []byte
 // searchedBytes bounds the time of a search in a job, for which nobody pays.
 const searchedBytes = 1 << 20
 
-// field returns the text behind the last key of a name, or nil. The job's own fields follow those in its arguments.
+// field returns the text behind the last key of a name, or nil. The job's own fields follow its arguments, so the end of a long job has them all.
 func (j job) field(name string) []byte {
-	if len(j) > searchedBytes {
-		return nil
-	}
+	end := j[max(len(j)-searchedBytes, 0):]
 	key := []byte(`"` + name + `":`)
-	at := bytes.LastIndex(j, key)
+	at := bytes.LastIndex(end, key)
 	if at < 0 {
 		return nil
 	}
-	return bytes.TrimLeft(j[at+len(key):], " ")
+	return bytes.TrimLeft(end[at+len(key):], " ")
 }
 
 func (j job) failed() bool { return j.field("retry_count") != nil }
 
-// scheduled reports whether a job of Sidekiq has waited for at least a second before it enters its queue.
+// producerMillis bounds the time from the creation of a job of Sidekiq to its push by the producer.
+const producerMillis = 10
+
+// scheduled reports whether a job of Sidekiq has waited before it enters its queue. A producer that has stalled looks the same.
 func (j job) scheduled() bool {
-	created := j.millis("created_at")
-	return created > 0 && j.millis("enqueued_at") >= created+1000
+	created, enqueued := j.millis("created_at"), j.millis("enqueued_at")
+	if created == 0 || enqueued == 0 {
+		return false
+	}
+	return enqueued >= created+producerMillis || enqueued < created // the clock of the scheduler may be behind that of the producer
 }
 
 // millis returns a time of the job, or 0. Sidekiq 8 writes whole milliseconds, and earlier releases seconds with a fraction.

@@ -51,28 +51,14 @@ func (l *Lists) refusePush(db *keyspace.Database, spec *command.Spec, args [][]b
 		return false
 	}
 	expired := it.Expiry() != 0 && it.Expiry() <= l.Now
-	return !expired && !mayComeFromWorker(spec, args)
+	return !expired && !isSecondStep(spec, args) && !mayComeFromTask(args[2])
 }
 
-// producerMillis bounds the time from the creation of a job of Sidekiq to its push by the producer. It belongs to the log format.
-const producerMillis = 10
-
-// mayComeFromWorker reports whether a push may have the only copy of a job. Unlike the reserve of drain.go, the limit protects
-// no memory, so it can afford to pass whatever is in doubt. A job has its own fields at its end.
-func mayComeFromWorker(spec *command.Spec, args [][]byte) bool {
-	j := job(args[2][max(len(args[2])-searchedBytes, 0):])
-	switch {
-	case j.field("delivery_tag") != nil: // only protocol 2 of Celery tells that no task has sent it
-		startsWork := bytes.HasPrefix(j.field("parent_id"), []byte("null"))
-		return !startsWork || returnsCeleryTask(spec, [][]byte{args[0], args[1], j})
-	case !isSidekiqQueue(args[1]):
-		return false
-	case spec.Name == "rpush":
-		return returnsSidekiqJob(spec, [][]byte{args[0], args[1], j})
-	}
-	created, enqueued := j.millis("created_at"), j.millis("enqueued_at")
-	isFresh := created <= enqueued && enqueued < created+producerMillis // the clock of the scheduler may be behind that of the producer
-	return len(args) == 3 && (j.failed() || !isFresh)
+// mayComeFromTask reports whether a task of Celery may have been sent by another one, such as the step before it in a chain.
+// Only protocol 2 of Celery tells that none has. Such tasks are new, and there is no end to them. So they pass this limit, which protects
+// no memory, but they would use up the reserve of drain.go, and stop all workers.
+func mayComeFromTask(task job) bool {
+	return task.field("delivery_tag") != nil && !bytes.HasPrefix(task.field("parent_id"), []byte("null"))
 }
 
 func isPush(spec *command.Spec) bool {

@@ -65,7 +65,7 @@ func (s *Script) CheckStart() (refusal string) {
 func (s *Script) Check(db *keyspace.Database, a *request.Admission, args [][]byte) (refusal string) {
 	f := &s.facts
 	l := lacks{readOnly: f.ReadOnly, replicas: f.FewReplicas, inScript: true}
-	s.renewing = (f.Full || f.LowDisk) && s.drains() && (renews(db, f.Now, a.Spec, args) || isBullMQStalledCheck(a.Spec, args))
+	s.renewing = (f.Full || f.LowDisk) && s.drains() && s.keepsWorkerAlive(db, a.Spec, args)
 	if s.renewing || s.drains() && a.Spec.Flags&command.Moves != 0 {
 		l.memory = f.Overfull && !s.changed && f.Memory.BeyondDrainReserve()
 	} else {
@@ -73,6 +73,14 @@ func (s *Script) Check(db *keyspace.Database, a *request.Admission, args [][]byt
 		l.disk = f.LowDisk && !s.changed
 	}
 	return l.refusal(a)
+}
+
+// keepsWorkerAlive reports whether a command is a renewal, or counts as one because a worker repeats it for as long as it runs.
+func (s *Script) keepsWorkerAlive(db *keyspace.Database, spec *command.Spec, args [][]byte) bool {
+	if renews(db, s.facts.Now, spec, args) || isBullMQStalledCheck(spec, args) {
+		return true
+	}
+	return s.facts.Level >= release.EverySecondStep && declaresCeleryQueue(spec, args)
 }
 
 // drains reports whether the rules of drain.go apply.

@@ -16,6 +16,9 @@ end
 Sidekiq.configure_server { |config| config.redis = {network_timeout: 60} }
 
 if ENV["REFUSED"]
+  # A job that waits for 10 ms before its push passes as a scheduled one, and a busy machine causes such waits.
+  started = Time.now
+  Time.define_singleton_method(:now) { started }
   loop do
     sleep 0.02
     Mail.perform_async(-1)
