@@ -55,11 +55,23 @@ REDIS8_DIR     ?= $(BIN)/redis-$(REDIS8_VERSION)
 REDIS6_VERSION := 6.2
 REDIS6_DIR     ?= $(BIN)/redis-$(REDIS6_VERSION)
 
-# A Python with RedisVL, for tests/compat.
-REDISVL_VERSION := 0.16.0
-REDISVL_DIR     ?= $(BIN)/redisvl-$(REDISVL_VERSION)
+# The libraries of Python and Java for tests/compat, which looks for them in bin/.
+PYTHON ?= python$(shell cat .python-version)
+VENV   := $(BIN)/python
+RUFF   := $(VENV)/bin/ruff
 
-COMPAT_TOOLS := tests/compat/node/node_modules $(MINIO_DIR) $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(REDISVL_DIR)
+JAVA_SOURCES := $(wildcard tests/compat/java/clients/*.java tests/compat/java/spring/shop/*.java)
+JAVA_DRIVERS := $(BIN)/java/clients/classes $(BIN)/java/spring/classes
+# A short run gains nothing from the optimising compiler.
+SHORT_JVM    := -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+MAVEN        := MAVEN_OPTS="$(SHORT_JVM) $$MAVEN_OPTS" mvn --batch-mode --quiet
+MAVEN_PLUGIN := org.apache.maven.plugins:maven-dependency-plugin:3.11.0
+
+JAVA_FORMAT_VERSION := 2.0.0
+JAVA_FORMAT_JAR     := $(BIN)/google-java-format-$(JAVA_FORMAT_VERSION)-all-deps.jar
+JAVA_FORMAT         := java $(SHORT_JVM) -jar $(JAVA_FORMAT_JAR)
+
+COMPAT_TOOLS := tests/compat/node/node_modules $(MINIO_DIR) $(VALKEY_DIR) $(REDIS8_DIR) $(REDIS6_DIR) $(RUFF) $(JAVA_DRIVERS)
 
 # Prints a line every 20 seconds while a command runs.
 PROGRESS := $(CURDIR)/tests/progress.sh
@@ -92,7 +104,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-apply bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint fmt tidy clean
+.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-apply bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint lint-drivers fmt fmt-drivers tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -241,15 +253,32 @@ nonsense: ## send random commands and bytes to a group for DURATION (2m), SEED=n
 endurance: build ## age a group under a mixed load and faults for DURATION (2m), and fail on a trend; the chart is bin/endurance.svg
 	$(GO) run ./tests/cmd/endurance -diskvd $(BIN)/diskvd -duration $(DURATION) -chart $(BIN)/endurance.svg
 
-compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, python3-redis, python3-django-redis, python3-celery, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 26; micromamba)
-	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) REDISVL_DIR=$(REDISVL_DIR) \
+compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 26; Python 3.14; Java 25; Maven 3.10; micromamba)
+	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) \
 		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v $(call sample,-of 3) -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
-tools: $(GOLANGCI_DIR) $(COMPAT_TOOLS) ## download ahead what make lint, compat and packages-test install into bin/
+tools: $(GOLANGCI_DIR) $(COMPAT_TOOLS) $(JAVA_FORMAT_JAR) ## download ahead what make lint, lint-drivers, compat and packages-test install into bin/
 	tests/packages/tools.sh
 
 tests/compat/node/node_modules: tests/compat/node/package-lock.json
 	cd tests/compat/node && npm ci --no-audit --no-fund && touch node_modules
+
+$(RUFF): tests/compat/python/requirements.txt .python-version
+	$(PYTHON) -m venv --clear $(VENV)
+	$(VENV)/bin/pip install --quiet --no-compile --only-binary :all: --requirement $< || { rm -rf $(VENV); exit 1; }
+
+.PRECIOUS: $(BIN)/java/%/lib
+$(BIN)/java/%/lib: tests/compat/java/%/pom.xml
+	rm -rf $@
+	$(MAVEN) --file $< $(MAVEN_PLUGIN):copy-dependencies -DoutputDirectory=$@ || { rm -rf $@; exit 1; }
+
+$(BIN)/java/%/classes: $(BIN)/java/%/lib $(JAVA_SOURCES)
+	rm -rf $@
+	javac $(SHORT_JVM:%=-J%) --release 25 -Xlint:all -Werror -parameters --class-path '$</*' -d $@ \
+		$(filter tests/compat/java/$*/%,$^) || { rm -rf $@; exit 1; }
+
+$(JAVA_FORMAT_JAR):
+	$(MAVEN) $(MAVEN_PLUGIN):copy -Dartifact=com.google.googlejavaformat:google-java-format:$(JAVA_FORMAT_VERSION):jar:all-deps -DoutputDirectory=$(BIN)
 
 packages-test: deb ## follow docs/install.md in containers (needs the tools in docs/dev/testing.md); RUN=regexp, SKIP=regexp
 	GO=$(GO) $(PROGRESS) tests/packages/run.sh -run '$(RUN)' -skip '$(SKIP)' -count=$(TIMES)
@@ -308,9 +337,6 @@ $(REDIS8_DIR):
 $(REDIS6_DIR):
 	$(call conda,redis-server=$(REDIS6_VERSION),REDIS6_DIR)
 
-$(REDISVL_DIR):
-	$(call conda,redisvl=$(REDISVL_VERSION) redis-py=7.1.0 python=3.14,REDISVL_DIR)
-
 profile: ## renew the CPU profile that guides make build and the packages (needs redis-benchmark and curl)
 	GO=$(GO) $(PROGRESS) tests/bench/profile.sh $(PROFILE)
 
@@ -349,8 +375,19 @@ lint: $(GOLANGCI_DIR) ## run golangci-lint
 $(GOLANGCI_DIR):
 	$(ROOMY) GOBIN=$@/bin $(PROGRESS) $(GO) install github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_VERSION)
 
-fmt: ## format the code
+# javac checks the drivers while it compiles them.
+lint-drivers: $(RUFF) $(JAVA_DRIVERS) $(JAVA_FORMAT_JAR) ## lint the Python, Java and PHP of tests/compat
+	$(RUFF) check --no-cache tests/compat/python tests/compat/testdata
+	$(RUFF) format --no-cache --diff --exclude '*.md' tests/compat/python tests/compat/testdata
+	$(JAVA_FORMAT) --dry-run --set-exit-if-changed $(JAVA_SOURCES)
+	phpcs --standard=tests/compat/php/phpcs.xml
+
+fmt: ## format the Go code
 	gofmt -w $$(git ls-files '*.go')
+
+fmt-drivers: $(RUFF) $(JAVA_FORMAT_JAR) ## format the Python and Java of tests/compat
+	$(RUFF) format --no-cache --exclude '*.md' tests/compat/python tests/compat/testdata
+	$(JAVA_FORMAT) --replace $(JAVA_SOURCES)
 
 tidy: ## tidy every go.mod and go.sum
 	$(GO) mod tidy

@@ -37,12 +37,11 @@ type application struct {
 func TestConfigurationsOfTheManualSurviveAFailover(t *testing.T) {
 	apps := []*application{
 		{name: "go-redis", headings: []string{"go-redis"}, driver: "driver.go"},
-		{name: "redis-py-4", headings: []string{"redis-py"}, driver: "client.py", command: []string{"/usr/bin/python3"}},
-		{name: "redis-py-7", headings: []string{"redis-py"}, driver: "client.py", command: []string{os.Getenv("REDISVL_DIR") + "/bin/python"}},
+		{name: "redis-py", headings: []string{"redis-py"}, driver: "client.py", command: []string{python}},
 		{name: "ioredis", headings: []string{"ioredis"}, driver: "client.mjs", command: []string{"node"}},
 		{name: "node-redis", headings: []string{"node-redis"}, driver: "client.mjs", command: []string{"node"}},
 		{name: "sidekiq", headings: []string{"Sidekiq"}, driver: "jobs.rb", command: []string{"sidekiq", "-c", "1", "-r"}, inFlight: 1},
-		{name: "celery", headings: []string{"redis-py", "Celery"}, driver: "jobs.py", command: []string{"/usr/bin/python3"}, inFlight: 1},
+		{name: "celery", headings: []string{"redis-py", "Celery"}, driver: "jobs.py", command: []string{python}, inFlight: 1},
 		{name: "bullmq", headings: []string{"ioredis", "BullMQ"}, driver: "jobs.mjs", command: []string{"node"}, inFlight: 1},
 	}
 	g := startProductionGroup(t, steady)
@@ -157,10 +156,15 @@ func startProductionGroup(t *testing.T, flags ...string) *productionGroup {
 	g.ctl(t, "init", hosts[0]+":7379")
 	g.ctl(t, "user add app", g.dir+"/app-password")
 	g.ctl(t, "member priority 0 1")
-	password, err := os.ReadFile(g.dir + "/app-password")
-	require.NoError(t, err)
-	g.password = strings.TrimSpace(string(password))
+	g.password = g.readPassword(t, "app-password")
 	return g
+}
+
+func (g *productionGroup) readPassword(t *testing.T, file string) string {
+	t.Helper()
+	password, err := os.ReadFile(filepath.Join(g.dir, file))
+	require.NoError(t, err)
+	return strings.TrimSpace(string(password))
 }
 
 // linkModules lets programs in the group's directory import the libraries of Node.js.

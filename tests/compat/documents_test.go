@@ -1,8 +1,6 @@
 package compat
 
 import (
-	"os"
-	"path/filepath"
 	"sync"
 	"testing"
 
@@ -17,13 +15,11 @@ import (
 func TestLibrariesWithSearchOutliveTheLeader(t *testing.T) {
 	t.Parallel()
 	const rounds = 12
-	redisVL := os.Getenv("REDISVL_DIR")
-	require.NotEmpty(t, redisVL, "set REDISVL_DIR to a directory whose bin/python has RedisVL, as make compat does")
 	g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady}})
 	leader, err := g.Leader(patiently(t))
 	require.NoError(t, err)
 	used := g.Members[(leader.Index+1)%len(g.Members)]
-	libraries := map[string]*foreign{"redisvl": startForeign(t, filepath.Join(redisVL, "bin", "python"), "python/vectors.py", used.Addr)}
+	libraries := map[string]*foreign{"redisvl": startForeign(t, python, "python/vectors.py", used.Addr)}
 	for _, name := range []string{"langgraphCheckpointer", "langgraphStore", "langchain", "redisOM"} {
 		libraries[name] = startForeign(t, "node", "node/driver.mjs", name, "plain", used.Addr)
 	}

@@ -28,7 +28,7 @@ type drainedQueue struct {
 
 var drainedQueues = map[string]drainedQueue{
 	"sidekiq": {filler("ruby", "ruby/drain.rb"), drainer("sidekiq", "-r", "./ruby/drain.rb"), []string{"ruby", "ruby/drain.rb"}},
-	"celery":  {filler("/usr/bin/python3", "python/drain.py"), drainer("/usr/bin/python3", "python/drain.py"), []string{"/usr/bin/python3", "python/drain.py"}},
+	"celery":  {filler(python, "python/drain.py"), drainer(python, "python/drain.py"), []string{python, "python/drain.py"}},
 	"bullmq":  {filler("node", "node/drain.mjs"), drainer("node", "node/drain.mjs"), []string{"node", "node/drain.mjs"}},
 	"streams": {fillStream, drainStream, nil},
 }

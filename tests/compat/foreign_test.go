@@ -173,7 +173,7 @@ var drivers = []struct {
 	// First steps that only one kind of client has.
 	onlyPlain, onlyCluster []string
 }{
-	{"redis-py", []string{"/usr/bin/python3", "python/driver.py"}, []string{"transaction", "watch", "lock"}, []string{"reads_of_replicas"}},
+	{"redis-py", []string{python, "python/driver.py"}, []string{"transaction", "watch", "lock"}, []string{"reads_of_replicas"}},
 	{"ioredis", []string{"node", "node/driver.mjs", "ioredis"}, []string{"watch"}, []string{"reads of replicas"}},
 	{"node-redis", []string{"node", "node/driver.mjs", "node-redis"}, []string{"watch"}, []string{"reads of replicas"}},
 }

@@ -35,11 +35,11 @@ func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 		}
 		return n + 1, db.Set(ctx, key, n+1, 0).Err()
 	}
-	python := startForeign(t, "/usr/bin/python3", "python/driver.py", "plain", addr)
-	require.NoError(t, python.do(patiently(t), foreignRequest{Op: "use_django", Key: "redis://" + addr + "/1"}, new(any)))
+	redisPy := startForeign(t, python, "python/driver.py", "plain", addr)
+	require.NoError(t, redisPy.do(patiently(t), foreignRequest{Op: "use_django", Key: "redis://" + addr + "/1"}, new(any)))
 	return map[string]counter{
 		"django": func(ctx context.Context, key string) (n int64, err error) {
-			err = python.do(ctx, foreignRequest{Op: "incr_cached", Key: key}, &n)
+			err = redisPy.do(ctx, foreignRequest{Op: "incr_cached", Key: key}, &n)
 			return n, err
 		},
 		"connect-redis":    startForeign(t, "node", "node/driver.mjs", "connect-redis", "plain", addr).Incr,
@@ -47,7 +47,7 @@ func libraryCounters(t *testing.T, db *redis.Client) map[string]counter {
 		"node-redlock":     startForeign(t, "node", "node/driver.mjs", "redlock", "plain", addr).Incr,
 		"rate-limit-redis": startForeign(t, "node", "node/driver.mjs", "rate-limit-redis", "plain", addr).Incr,
 		"redis-py": func(ctx context.Context, key string) (n int64, err error) {
-			err = python.do(ctx, foreignRequest{Op: "incr_locked", Key: key}, &n)
+			err = redisPy.do(ctx, foreignRequest{Op: "incr_locked", Key: key}, &n)
 			return n, err
 		},
 		"redsync": func(ctx context.Context, key string) (int64, error) {

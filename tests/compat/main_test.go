@@ -5,7 +5,7 @@
 // The tests also compare replies with those of a real redis-server, and check
 // the status page in a headless Chromium.
 //
-// Libraries of Python, Node.js, Ruby and PHP run too, also job queues behind HAProxy. They keep
+// Libraries of Python, Java, Node.js, Ruby and PHP run too, also job queues behind HAProxy. They keep
 // their default options wherever the manual does not say otherwise. During the tests of a cluster a
 // quarter of the shards moves back and forth: no call may fail, and each write must run once. Then the
 // leader is killed, and the same client must continue without a lost write.
@@ -22,6 +22,7 @@ package compat
 
 import (
 	"flag"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strconv"
@@ -45,6 +46,18 @@ func TestMain(m *testing.M) {
 const patience = process.Patience
 
 var patiently = process.Patiently
+
+// python has the libraries of python/requirements.txt.
+var python = built("python/bin/python")
+
+// built returns the absolute path of a file that make compat puts into bin/.
+func built(file string) string {
+	path, err := filepath.Abs("../../bin/" + file)
+	if err != nil {
+		panic(err)
+	}
+	return path
+}
 
 // steady keeps a leader while the clients occupy the processors. Several clients report an
 // election as an error.

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"syscall"
@@ -24,7 +23,7 @@ func TestImpatientLibrariesOutlastEachFaultThroughTheProxy(t *testing.T) {
 		{name: "redis-rb", driver: "queue.rb", command: []string{"ruby"}},
 		{name: "rueidis", driver: "queue.go"},
 		{name: "phpredis", driver: "queue.php", command: []string{"php", "-d", "default_socket_timeout=5"}},
-		{name: "redis-py", driver: "queue.py", command: []string{os.Getenv("REDISVL_DIR") + "/bin/python"}},
+		{name: "redis-py", driver: "queue.py", command: []string{python}},
 		{name: "socket-io", driver: "broadcast.mjs", command: []string{"node"}},
 	}
 	g := process.StartGroup(t, process.Options{Network: process.Proxies})

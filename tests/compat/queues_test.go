@@ -30,7 +30,7 @@ const gateEvery = 10
 var jobQueues = map[string]func(t *testing.T, addr, gates string){
 	"asynq":   startAsynq,
 	"bullmq":  worker("node", "node/jobs.mjs"),
-	"celery":  worker("/usr/bin/python3", "python/jobs.py"),
+	"celery":  worker(python, "python/jobs.py"),
 	"sidekiq": worker("sidekiq", "-r", "./ruby/jobs.rb"),
 }
 

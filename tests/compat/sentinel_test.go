@@ -23,7 +23,7 @@ func TestSentinelClientsFindTheNextLeader(t *testing.T) {
 	driver := func(command ...string) store { return startForeign(t, append(command, g.Public...)...) }
 	clients := map[string]store{
 		"go-redis": goRedis{failover},
-		"redis-py": driver("/usr/bin/python3", "python/driver.py", "sentinel"),
+		"redis-py": driver(python, "python/driver.py", "sentinel"),
 		"ioredis":  driver("node", "node/driver.mjs", "ioredis", "sentinel"),
 		"Sidekiq":  driver("ruby", "ruby/sidekiq.rb"),
 	}

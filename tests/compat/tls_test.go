@@ -28,7 +28,7 @@ func TestClientsLogInOverTLS(t *testing.T) {
 		return exec.Command("redis-cli", "-e", "--tls", "--cacert", files.CA, "-u", url, "set", "n", "1").Run() == nil
 	}, patience, 20*time.Millisecond)
 
-	program(t, "/usr/bin/python3", "-c", "import redis, sys; redis.from_url(sys.argv[1], ssl_ca_certs=sys.argv[2]).incr('n')", url, files.CA)
+	program(t, python, "-c", "import redis, sys; redis.from_url(sys.argv[1], ssl_ca_certs=sys.argv[2]).incr('n')", url, files.CA)
 	program(t, "node", "node/tls.mjs", url, files.CA)
 	program(t, "ruby", "-r", "redis", "-e", "Redis.new(url: ARGV[0], timeout: 60, ssl_params: {ca_file: ARGV[1]}).incr('n')", url, files.CA)
 	config, err := certs.Files{CA: files.CA}.Load()

@@ -22,7 +22,7 @@ func TestAQueueOutgrowsTheMemoryOverAWeekend(t *testing.T) {
 	jobs := *weekendTimes*maxMemory/attachment + 1
 	for library, queue := range map[string]struct{ producer, worker []string }{
 		"sidekiq": {[]string{"ruby", "ruby/weekend.rb"}, []string{"sidekiq", "-c", "1", "-r", "./ruby/weekend.rb"}},
-		"celery":  {[]string{"/usr/bin/python3", "python/weekend.py"}, []string{"/usr/bin/python3", "python/weekend.py"}},
+		"celery":  {[]string{python, "python/weekend.py"}, []string{python, "python/weekend.py"}},
 	} {
 		t.Run(library, func(t *testing.T) {
 			g := process.StartGroup(t, process.Options{Size: 3, Args: []string{steady, "--max-memory=" + strconv.Itoa(maxMemory)}})

@@ -1,9 +1,10 @@
 """The queue of drain_test.go on Celery. Each job appends its number to a file.
 
-    python3 drain.py HOST PORT N                 enqueues N jobs
-    REDIS_URL=... DONE=file python3 drain.py     runs them
-    REDIS_URL=... REFUSED=file python3 drain.py  retries a further job for ever, and writes the last error to a file
+python3 drain.py HOST PORT N                 enqueues N jobs
+REDIS_URL=... DONE=file python3 drain.py     runs them
+REDIS_URL=... REFUSED=file python3 drain.py  retries a further job for ever, and writes the last error to a file
 """
+
 import os
 import sys
 import time

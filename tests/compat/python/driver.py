@@ -12,7 +12,6 @@ output for each, in the order in which they are done:
 The clients' options are their defaults, but for answers as text.
 """
 
-import contextlib
 import json
 import logging
 import sys
@@ -21,7 +20,7 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 
 import redis
-from redis.cluster import ClusterNode, RedisCluster
+from redis.cluster import ClusterNode, LoadBalancingStrategy, RedisCluster
 from redis.sentinel import Sentinel
 
 
@@ -118,10 +117,8 @@ def first_pipeline(db, clustered):
     assert pipeline.set("{py}p", "1").incr("{py}p").get("{py}p").execute() == [True, 2, "2"]
 
 
-def first_transaction(db, clustered):
-    if clustered:
-        return SKIPPED  # RedisCluster of redis-py has none
-    assert db.pipeline().set("{py}t", "1").incr("{py}t").get("{py}t").execute() == [True, 2, "2"]
+def first_transaction(db, _):
+    assert db.pipeline(transaction=True).incr("{py}t").incr("{py}t").get("{py}t").execute() == [1, 2, "2"]
 
 
 def first_watch(db, clustered):
@@ -166,15 +163,23 @@ def first_reads_of_replicas(db, clustered):
     if not clustered:
         return SKIPPED
     nodes = [ClusterNode(node.host, node.port) for node in db.get_primaries()]
-    readers = RedisCluster(startup_nodes=nodes, read_from_replicas=True, decode_responses=True)
+    readers = RedisCluster(startup_nodes=nodes, load_balancing_strategy=LoadBalancingStrategy.ROUND_ROBIN, decode_responses=True)
     db.set("{py}a", "read me")
     while readers.get("{py}a") != "read me":
         pass
 
 
 FIRST = [
-    first_set_and_get, first_counters, first_several_keys, first_pipeline, first_transaction,
-    first_watch, first_expiry, first_lock, first_scan, first_reads_of_replicas,
+    first_set_and_get,
+    first_counters,
+    first_several_keys,
+    first_pipeline,
+    first_transaction,
+    first_watch,
+    first_expiry,
+    first_lock,
+    first_scan,
+    first_reads_of_replicas,
 ]
 
 
@@ -182,16 +187,12 @@ def main():
     logging.disable()  # what it gets over by itself
     store = Store(sys.argv[1], sys.argv[2:])
     writing = threading.Lock()
-    # Threads must not share redis-py 4.3's cluster client while slots move. If one reloads the slots
-    # before another handles its MOVED, the client marks a primary as a replica, and later finds none.
-    calling = threading.Lock() if store.clustered else contextlib.nullcontext()
 
     def carry_out(request):
         reply = {"id": request.pop("id")}
         op = request.pop("op")
         try:
-            with calling:
-                reply["value"] = getattr(store, op)(**request)
+            reply["value"] = getattr(store, op)(**request)
         except Exception as error:  # whatever it is, it is the answer
             reply["error"] = traceback.format_exc() if op == "first" else str(error)
         with writing:

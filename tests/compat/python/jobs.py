@@ -1,4 +1,5 @@
 """The chains of queues_test.go on Celery: REDIS_URL=... CHAINS=n [GATES=dir] python3 jobs.py"""
+
 import os
 import time
 from pathlib import Path

@@ -1,4 +1,5 @@
 """RedisVL for documents_test.go, with the requests of node/documents.mjs: python vectors.py HOST:PORT"""
+
 import json
 import math
 import re

@@ -1,8 +1,9 @@
 """The queue of weekend_test.go on Celery. Each job appends its number to a file.
 
-    python3 weekend.py HOST PORT N BYTES        enqueues N jobs with an attachment of that size
-    REDIS_URL=... DONE=file python3 weekend.py  runs them
+python3 weekend.py HOST PORT N BYTES        enqueues N jobs with an attachment of that size
+REDIS_URL=... DONE=file python3 weekend.py  runs them
 """
+
 import os
 import sys
 

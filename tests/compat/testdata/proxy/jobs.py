@@ -2,10 +2,13 @@
 import itertools
 import os
 import time
+import warnings
 
 import redis
 from celery import Celery
+from celery.exceptions import SecurityWarning
 
+warnings.simplefilter("ignore", SecurityWarning)  # under root, whose text the test would take for an error
 app = Celery("tasks", broker=os.environ["REDIS_URL"])
 db = redis.from_url(os.environ["REDIS_URL"])
 

@@ -7,7 +7,7 @@ from urllib.parse import urlparse
 import redis
 
 url, key = urlparse(os.environ["REDIS_URL"]), os.environ["KEY"]
-db = redis.Redis(host=url.hostname, port=url.port, socket_timeout=5)  # the default from version 8 on
+db = redis.Redis(host=url.hostname, port=url.port)
 for n in itertools.count():
     try:
         db.rpush(key + ":jobs", n)
