@@ -26,5 +26,9 @@
 //
 // Nothing in this package deletes data that was ever durable.
 //
+// The load lends the store goroutines, so the keys load on all cores. If the replay or a search index needs a damaged value, the
+// load stops there, and the member gets the value from a peer after its start. A running member repairs damaged files from its
+// memory with [Healing], and then votes again in the same epoch.
+//
 // The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package datadir

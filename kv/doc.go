@@ -57,5 +57,20 @@
 // To read this package, begin with apply.go, the path of a command, and state.go, the
 // list of the parts.
 //
+// A command takes these stages: decode, admit, check, execute, commit or discard, report. A rare state, such as a replica or a
+// search index, adds its guard or observer to the plan of the batch while it lasts (plan.go).
+//
+//   - internal/request decodes a command and checks its arguments.
+//   - internal/shortage decides whether a valid write is refused for lack of memory, disk space or replicas.
+//   - internal/exec runs a command within its budget: in the log, as a read, or dry. A dry run executes a write, reads its
+//     journal, and rolls it back.
+//   - internal/replication has the stream to replicas, and the link to a source with its full copy.
+//   - internal/eviction chooses the victims of a cache.
+//   - internal/spill moves values to disk, and internal/blocks packs the middle of a sealed list. docs/dev/values.md has their
+//     rules.
+//
+// A plain read of one key reuses the checks of an earlier read with the same user and command, until the next slot or a change of
+// users or settings (short_read.go).
+//
 // This package is not meant for embedding, and its exported names may change. Use [diskv/server] for that.
 package kv

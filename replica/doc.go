@@ -60,6 +60,10 @@
 // files (verification.go), so that the member does not give up the last intact copy of a value. holders.go says who counts for a permit.
 // If the others cannot apply the log without it, a member goes back to a snapshot in its quarantine, but never to its votes (quarantined.go).
 //
+// A member that was away fetches the log that the others have kept for it (kept_log.go), or else a copy. A follower with a low
+// disk asks for a copy when the data has shrunk (low_disk.go). One budget divides the free disk space among all jobs
+// (disk_budget.go). A member that was restored from a backup votes only after all members have met (restored.go).
+//
 // # Use
 //
 // A Replica is not safe for concurrent use. It starts no goroutine, except for the coroutine

@@ -17,6 +17,22 @@
 // Each rule is a type with its own fields. It sees the present round, and never the [Loop].
 // The package is exported only so that both drivers can import it.
 //
+// These are the rules:
+//
+//	call      decision                                                                        file
+//	Begin     evict keys near the memory limit, in the slot of the next write if it is near   evict.go
+//	          run the inputs that have waited for a paused command                            deferred.go
+//	Measured  refuse growing writes on a low disk; stop a member that the data has outgrown   resources.go
+//	Output    transfer the leadership away from a low disk                                    handover.go
+//	          step the shard mover, or the shardmasters' census of the groups                 mover.go, census.go
+//	          choose between a member's flags and the options of the group or the cluster     options.go
+//	Follow    connect the blocked commands to the present store and role                      waiters.go
+//	          hold the reply of FT.DROPINDEX DD until the keys are gone                       drops.go
+//	End       remove expired keys in an idle group                                            expire.go
+//	          keep the scan or the drop of an index going                                     steps.go
+//
+// Forwarding, retries, logins and statistics stay in the rest of the server, which package node calls through its hooks.
+//
 // The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package loop
 

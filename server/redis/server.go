@@ -1,12 +1,3 @@
-// Package redis serves the connections of Redis clients. It accepts them, and puts each one together from four parts
-// below server/internal, none of which knows this package:
-//
-//   - conn owns the socket and its buffers.
-//   - session owns the user, the database and the transaction.
-//   - pipeline owns the order of replies, retries and forwarding.
-//   - handlers answer the commands outside the log.
-//
-// The exported names stay compatible, but this package is not meant for embedding. Use [diskv/server] for that.
 package redis
 
 import (

@@ -11,6 +11,10 @@
 //	}
 //
 // A replay needs memory for all keys of its group. It never changes the location.
+//
+// It finds the chosen entries in an archive or in a member's log. For a member on another machine, the same code reads the files
+// through DISKV.BACKUP FILE. A flush is one record of the journal, which yields its keys on demand. The values are those of the
+// trees, so keeping one copies nothing.
 package history
 
 import (

@@ -7,6 +7,8 @@
 // history, and no function reveals it.
 //
 // Returned entries alias the sequence and stay valid, but see [Editor.Recycle]. Nobody may change their bytes.
+//
+// google/btree does not suit collections, because it cannot find an element by rank, and needs a pointer for each element.
 package seq
 
 import (

@@ -3,6 +3,15 @@
 // Snapshots, full copies and long reads need the keys of one moment while writes go on, and a process with
 // threads cannot fork as Redis does. So each shard is a copy-on-write B-tree. A [Space] takes changes and keeps a
 // journal to undo them. A [View] shares its trees and never changes, so any goroutine may read it.
+//
+// A migration freezes, installs or drops a shard by moving the pointer to its tree. An item of a tree is one pointer to a packed
+// key and value. To save CPU time, lookups read the nodes directly (package btreenode), and an edit reuses the leaves that nobody
+// else can see. A shard that is one node also keeps a tag for each key, which is one byte of a hash. That saves most cache misses
+// of a lookup, for up to about four million keys in a database.
+//
+// Go never moves an object, so old values can pin the pages of a size that no new value has. When the server notices such gaps
+// after a collection, the space counts its objects by page. It then replaces those in sparse pages by copies, in short steps
+// between commands (defrag.go).
 package keyspace
 
 import (

@@ -7,6 +7,9 @@
 // The trees are no part of the state, except for the order of their documents. A restart takes them from the member's snapshot, or
 // builds them anew (load.go). A command on a whole index must not stop the group, so it passes the keys in steps, one for each slot
 // (scan.go, alter.go, drop.go, pace.go). All this work obeys the memory limit (limits.go).
+//
+// The shape of these trees may differ between members, so no reply or price depends on it, and digests and backups leave them
+// out. The HNSW graphs for vector search are private to each member, and no logged command uses them.
 package search
 
 import (

@@ -11,6 +11,16 @@
 //
 // A command that repeats an earlier one of its batch skips most of that (repeats.go).
 // A command outside the log goes to [Handlers] in place of step 3. Most of these wait for the replies to all earlier commands (early.go).
+//
+// These files have further mechanisms:
+//
+//   - order.go merges messages and invalidations with the replies, by the moments of their causes.
+//   - mute.go ends a connection with CLIENT REPLY OFF at an error that Redis would not give.
+//   - riders.go runs a read between two writes outside the log. exposed_reads.go logs it if a later write may change its keys.
+//   - trial.go tries a script as a read. idle_writes.go does that for a plain write that may change nothing, and full_memory.go
+//     for one that the log would refuse.
+//   - pops.go lets the pops behind a blocking pop that has not waited join a batch.
+//   - idle_time.go fetches the last uses of keys from the other members.
 package pipeline
 
 import (

@@ -3,6 +3,14 @@
 // Any goroutine may use the [Broker]. The [Listener] belongs to the event loop, and passes
 // the publications of logged commands to the broker. The [Directory] has the numbers of the group's
 // subscribers, for the replies to these commands.
+//
+// A plain PUBLISH needs no fsync, so it travels beside the log:
+//
+//  1. The publisher's member numbers the message, and delivers it to its own subscribers.
+//  2. It sends the message to all other members, and answers when those that respond have it. They must be a majority (package
+//     route).
+//  3. While anybody subscribes, each member keeps the last seconds of messages in a ring (keeper.go).
+//  4. A member that lacks a message fetches it from another ring. If that fails, it closes its subscribers (recovery.go).
 package pubsub
 
 import (

@@ -8,6 +8,9 @@
 // decides nothing. The undo reads on in the log, which tells the cause, and tries the remaining keys in another round.
 //
 // The plan learns facts from the log (plan.go), decides on them (decide.go), and the writer carries that out (write.go).
+// Each key gets a ruling from its own history (ruling.go), and each rule states which keys need which others (graph.go). needs.Decide
+// then spreads the conflicts. The marks of the writer's transactions tell a later undo which writes still hold (trail.go).
+// Each rule has a story in cmd/diskvctl/testdata/undo.
 //
 // Invariants:
 //  1. Only the log makes a key a conflict.
