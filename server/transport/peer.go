@@ -105,11 +105,11 @@ func (p *peer) run() {
 			persistent := streak.extend(refused) >= refusalTimeouts*p.t.o.PeerTimeout
 			switch {
 			case !isRefused:
-				p.t.log.warn(fmt.Sprint("unreachable ", p.index), "peer is unreachable, retrying", "peer", p.index, "address", p.address, "error", err)
+				p.t.log.Warn(fmt.Sprint("unreachable ", p.index), "peer is unreachable, retrying", "peer", p.index, "address", p.address, "error", err)
 			case refused.retired:
 				p.t.o.Retired(p.index, refused.reason, persistent)
 			default:
-				p.t.log.warn(fmt.Sprint("refused by ", p.index), "peer refused the connection", "peer", p.index, "address", p.address, "reason", refused.reason)
+				p.t.log.Warn(fmt.Sprint("refused by ", p.index), "peer refused the connection", "peer", p.index, "address", p.address, "reason", refused.reason)
 				if !refused.inUse {
 					p.wait(refusedDelay, p.news)
 					continue
@@ -139,14 +139,14 @@ func (p *peer) run() {
 			return
 		}
 		p.setProblem(err)
-		p.t.log.warn(fmt.Sprint("broken ", p.index), "connection to peer is broken", "peer", p.index, "address", p.address, "error", err)
+		p.t.log.Warn(fmt.Sprint("broken ", p.index), "connection to peer is broken", "peer", p.index, "address", p.address, "error", err)
 		p.queue.takeDropped()
 		p.reportLost()
 		away = true
 		if time.Since(began) >= steadyAfter {
 			delay = firstDelay
-			p.t.log.reset(fmt.Sprint("broken ", p.index))
-			p.t.log.reset(fmt.Sprint("unreachable ", p.index))
+			p.t.log.Reset(fmt.Sprint("broken ", p.index))
+			p.t.log.Reset(fmt.Sprint("unreachable ", p.index))
 		}
 		p.wait(delay, p.kick)
 		delay = min(2*delay, longestDelay)
@@ -250,7 +250,7 @@ func (p *peer) serve(conn net.Conn) error {
 	p.problem.Store(nil)
 	p.connected.Store(true)
 	p.t.admitted.Store(true)
-	p.t.log.info(fmt.Sprint("connected ", p.index), "connected to peer", "peer", p.index, "address", p.address)
+	p.t.log.Info(fmt.Sprint("connected ", p.index), "connected to peer", "peer", p.index, "address", p.address)
 	defer p.connected.Store(false)
 
 	var both sync.WaitGroup
@@ -272,7 +272,7 @@ func (p *peer) serve(conn net.Conn) error {
 		select {
 		case <-p.queue.overflow:
 			if p.queue.takeDropped() {
-				p.t.log.warn(fmt.Sprint("overflow ", p.index), "queue to peer is full and was dropped", "peer", p.index, "address", p.address)
+				p.t.log.Warn(fmt.Sprint("overflow ", p.index), "queue to peer is full and was dropped", "peer", p.index, "address", p.address)
 				p.reportLost()
 			}
 		case <-p.news:

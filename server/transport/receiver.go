@@ -54,7 +54,7 @@ func (t *Transport) Accept(conn net.Conn) {
 	if t.closed || t.greeting >= maxGreeting {
 		_ = conn.Close() // the peer has received no promise yet
 		if !t.closed {
-			t.log.warn("crowd", "too many connections without a handshake, closing one", "remote", remote(conn))
+			t.log.Warn("crowd", "too many connections without a handshake, closing one", "remote", remote(conn))
 		}
 		return
 	}
@@ -77,7 +77,7 @@ func (t *Transport) receive(conn net.Conn) {
 	t.mu.Unlock()
 	if err != nil {
 		if t.ctx.Err() == nil {
-			t.log.warn("greeting", "connection to the peer port refused", "remote", remote(conn), "error", err)
+			t.log.Warn("greeting", "connection to the peer port refused", "remote", remote(conn), "error", err)
 		}
 		return
 	}
@@ -92,7 +92,7 @@ func (t *Transport) receive(conn net.Conn) {
 	defer r.retire()
 	err = r.run()
 	if t.ctx.Err() == nil && !isEnd(err) {
-		t.log.warn(fmt.Sprint("received ", h.From), "connection from peer closed", "peer", h.From, "remote", remote(conn), "error", err)
+		t.log.Warn(fmt.Sprint("received ", h.From), "connection from peer closed", "peer", h.From, "remote", remote(conn), "error", err)
 	}
 }
 

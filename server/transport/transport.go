@@ -53,6 +53,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"diskv/internal/sys/loglimit"
 )
 
 // Lane is one of the two ordered streams to a peer.
@@ -181,7 +183,7 @@ type Transport struct {
 	o       Options
 	peers   [MaxPlaces]atomic.Pointer[peer] // by index; nil at Self and without an address
 	traffic [MaxPlaces]traffic
-	log     *logLimiter
+	log     *loglimit.Limiter
 	created time.Time
 
 	ctx    context.Context
@@ -205,7 +207,7 @@ func New(o Options) (*Transport, error) {
 	if err := o.complete(); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	t := &Transport{o: o, log: newLogLimiter(o.Logger), created: time.Now(), accepted: map[net.Conn]struct{}{}}
+	t := &Transport{o: o, log: loglimit.New(o.Logger), created: time.Now(), accepted: map[net.Conn]struct{}{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	for i := range t.traffic {
 		t.traffic[i].kick = make(chan struct{}, 1)

@@ -311,6 +311,10 @@ func (s *Session) LogIn(commandName []byte, credentials [][]byte) (refusal strin
 		return release.NotKnownYet
 	}
 	s.logDenial(acl.Denial{Reason: acl.NoLogin, Object: string(commandName)}, name)
+	if u == nil {
+		name = "(unknown)" // it may be a password in the wrong place
+	}
+	s.realm.log.Warn("login", "a login has failed: ACL LOG lists these failures", "user", name, "client", s.conn.Addr())
 	return errWrongUser
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"time"
 
+	"diskv/internal/sys/loglimit"
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/server/internal/auth"
@@ -52,11 +53,12 @@ type Realm struct {
 
 	unconfirmed unconfirmedClients
 	visitors    visitors
+	log         *loglimit.Limiter
 }
 
 // NewRealm returns a realm without sessions.
 func NewRealm(env Env) *Realm {
-	return &Realm{Env: env, unconfirmed: unconfirmedClients{added: make(chan struct{}, 1)}}
+	return &Realm{Env: env, unconfirmed: unconfirmedClients{added: make(chan struct{}, 1)}, log: loglimit.New(env.Node.Logger())}
 }
 
 // idStride exceeds the size of every group. The last digit of a client's id is its member.

@@ -3,6 +3,7 @@ package session
 import (
 	"bytes"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"testing"
@@ -35,11 +36,13 @@ type world struct {
 	roster *auth.Roster
 	spool  spool
 	hungUp bool
+	log    strings.Builder
 }
 
 func (w *world) Roster() *auth.Roster                   { return w.roster }
 func (w *world) ForClient(<-chan struct{}) *auth.Roster { return w.roster }
 func (w *world) Confirm(<-chan struct{}) bool           { return true }
+func (w *world) Logger() *slog.Logger                   { return slog.New(slog.NewTextHandler(&w.log, nil)) }
 func (w *world) Sync()                                  {}
 func (w *world) Uptime() time.Duration                  { return time.Second }
 func (w *world) Shared() *node.Shared                   { return &node.Shared{Databases: 16} }
@@ -141,4 +144,15 @@ func TestTransactionKeepsToOneShardAndToItsLimit(t *testing.T) {
 	require.Equal(t, 2, s.Info().Queued)
 	require.Contains(t, s.Abort(parse("EXEC now")), verdict.Discarded)
 	require.Zero(t, s.Tx.Memory())
+}
+
+func TestFailedLoginsReachTheLogAtABoundedRate(t *testing.T) {
+	s, w := open(t)
+	require.Equal(t, errWrongUser, s.LogIn(nil, command.Args("sesame", "ada")))
+	for range 1000 {
+		require.Equal(t, errWrongUser, s.LogIn(nil, command.Args("ada", "guess")))
+	}
+	require.Contains(t, w.log.String(), "user=ada client=socket:0")
+	require.NotRegexp(t, "sesame|guess", w.log.String())
+	require.Less(t, strings.Count(w.log.String(), "a login has failed"), 20)
 }

@@ -1,4 +1,5 @@
-package transport
+// Package loglimit bounds the log lines about events that can repeat without end.
+package loglimit
 
 import (
 	"context"
@@ -17,9 +18,9 @@ const (
 	logQuiet  = time.Minute
 )
 
-// logLimiter limits the log lines for each kind of event, so that an attacker at the
+// Limiter limits the log lines for each kind of event, so that an attacker at the
 // port cannot fill the disk. Each line gives the number of suppressed lines before it.
-type logLimiter struct {
+type Limiter struct {
 	logger *slog.Logger
 	now    func() time.Time
 
@@ -35,19 +36,22 @@ type logKind struct {
 	suppressed int           // lines suppressed since the last written one
 }
 
-func newLogLimiter(l *slog.Logger) *logLimiter {
-	return &logLimiter{logger: l, now: time.Now, kinds: map[string]*logKind{}}
+// New returns a limiter that writes to a logger. Any goroutine may use it.
+func New(l *slog.Logger) *Limiter {
+	return &Limiter{logger: l, now: time.Now, kinds: map[string]*logKind{}}
 }
 
-func (l *logLimiter) warn(event, message string, args ...any) {
+// Warn logs a warning, unless its kind of event has had too many lines.
+func (l *Limiter) Warn(event, message string, args ...any) {
 	l.log(slog.LevelWarn, event, message, args)
 }
 
-func (l *logLimiter) info(event, message string, args ...any) {
+// Info is [Limiter.Warn] at the level of information.
+func (l *Limiter) Info(event, message string, args ...any) {
 	l.log(slog.LevelInfo, event, message, args)
 }
 
-func (l *logLimiter) log(level slog.Level, event, message string, args []any) {
+func (l *Limiter) log(level slog.Level, event, message string, args []any) {
 	suppressed, ok := l.allow(event)
 	if !ok {
 		return
@@ -59,7 +63,7 @@ func (l *logLimiter) log(level slog.Level, event, message string, args []any) {
 }
 
 // allow reports whether a line may be written, and how many were suppressed before it.
-func (l *logLimiter) allow(event string) (int, bool) {
+func (l *Limiter) allow(event string) (int, bool) {
 	now := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -84,8 +88,8 @@ func (l *logLimiter) allow(event string) (int, bool) {
 	return suppressed, true
 }
 
-// reset makes the next event of this kind count as new.
-func (l *logLimiter) reset(event string) {
+// Reset makes the next event of this kind count as new.
+func (l *Limiter) Reset(event string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.kinds, event)
