@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,6 +39,8 @@ func TestCommandsOfTheReadme(t *testing.T) {
 	}
 	steps := consoleSteps(strings.ReplaceAll(read("README.md")+read("docs/tutorial.md"), "$ redis-cli ", "$ redis-cli --no-raw ")) // as at a terminal
 	require.Greater(t, len(steps), 15)
+	start := slices.IndexFunc(steps, func(s consoleStep) bool { return strings.HasPrefix(s.command, "diskvd ") })
+	steps = slices.Concat(steps[start:start+1], steps[:start], steps[start+1:]) // the README's first example needs a server
 	sh := startShell(t, "DISKV_LISTEN="+free[0])
 	last := len(steps) - 1
 	for _, s := range steps[:last] {
