@@ -123,5 +123,5 @@ func (a *app) finishUpgrade(ctx context.Context, best member, _ []member) error 
 	if best.info["service"] == "sharded" {
 		return a.Line(map[string]any{"finish": true}, "this group follows the level of its shardmasters: run diskvctl upgrade finish at one of them")
 	}
-	return a.Line(map[string]any{"finish": true}, "the leader raises the feature level if every member supports it within 20 s: see diskvctl upgrade status")
+	return a.Line(map[string]any{"finish": true}, "the feature level rises once all members run the new release and answer; if diskvctl upgrade status shows the old level after 20 s, fix the member that it names, and repeat this command")
 }
