@@ -102,6 +102,8 @@ func (m *Memory) LacksFor(spec *command.Spec, args [][]byte, t *request.Transact
 		return false
 	case !movesFreely(m.Level, spec, args, t):
 		return true
+	case mayBeNewJob(spec, args, t): // stalled producers must leave enough of the reserve for the workers
+		return m.hasDrawn(drainReserveBytes / 2)
 	case completesMove(m.Level, spec, args, t):
 		return m.hasDrawn(2 * drainReserveBytes)
 	}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"diskv/kv/internal/command"
+	"diskv/kv/internal/request"
 )
 
 // Sidekiq and Celery move a job in two steps, a pop and a push. A shortage that refuses only the push loses the job. Only the names of
@@ -86,6 +87,14 @@ func enqueuesDueJob(spec *command.Spec, args [][]byte) bool {
 	return false
 }
 
+// mayBeNewJob reports whether a command or transaction has a second step that may as well come from a producer that has stalled.
+func mayBeNewJob(spec *command.Spec, args [][]byte, t *request.Transaction) bool {
+	if t != nil {
+		return slices.ContainsFunc(t.Commands, func(c request.Part) bool { return mayBeNewJob(c.Spec, c.Args, nil) })
+	}
+	return spec.Name == "lpush" && !savesTakenJob(spec, args) && !job(args[2]).failed() && !job(args[2]).waitedASecond()
+}
+
 func isSidekiqQueue(key []byte) bool { return bytes.Contains(key, []byte("queue:")) }
 
 // isBullMQStalledCheck reports whether a command of a script prepares BullMQ's search for the jobs of a dead worker. They would stay active without it.
@@ -123,6 +132,8 @@ func (j job) scheduled() bool {
 	}
 	return enqueued >= created+producerMillis || enqueued < created // the clock of the scheduler may be behind that of the producer
 }
+
+func (j job) waitedASecond() bool { return j.millis("enqueued_at") >= j.millis("created_at")+1000 }
 
 // millis returns a time of the job, or 0. Sidekiq 8 writes whole milliseconds, and earlier releases seconds with a fraction.
 func (j job) millis(name string) int64 {

@@ -68,3 +68,10 @@ func TestAScriptMayDeclareAQueueOfCelery(t *testing.T) {
 		}
 	}
 }
+
+func TestStalledProducersLeaveHalfOfTheReserveToWorkers(t *testing.T) {
+	const stalled, due = `SADD queues a; LPUSH queue:a {"created_at":5000,"enqueued_at":5100}`, `LPUSH queue:a {"created_at":5000,"enqueued_at":6000}`
+	require.False(t, check(t, drawn(drainReserveBytes/4), false, request.Command{}, stalled).Refuses())
+	require.True(t, check(t, drawn(drainReserveBytes*3/4), false, request.Command{}, stalled).Refuses())
+	require.False(t, check(t, drawn(drainReserveBytes*3/4), false, request.Command{}, due).Refuses())
+}

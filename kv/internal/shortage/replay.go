@@ -21,8 +21,7 @@ func wasKnownSecondStep(spec *command.Spec, args [][]byte) bool {
 		return bytes.HasSuffix(args[1], []byte("unacked_index")) || returnsSidekiqJob(spec, args) && len(args[3]) <= searchedBytes
 	case "lpush", "rpush":
 		j := job(args[2])
-		waitedASecond := j.millis("enqueued_at") >= j.millis("created_at")+1000
-		return len(j) <= searchedBytes && (savesTakenJob(spec, args) || j.failed() || waitedASecond)
+		return len(j) <= searchedBytes && (savesTakenJob(spec, args) || j.failed() || j.waitedASecond())
 	}
 	return true
 }
