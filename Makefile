@@ -104,7 +104,7 @@ POLLER_TESTS = $(shell sed -n 's/^func \(Test[[:alnum:]_]*\).*/^\1$$/p' server/p
 MODULES := tests/compat tests/bench/load
 
 .DEFAULT_GOAL := help
-.PHONY: help build static deb image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-apply bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint lint-drivers fmt fmt-drivers tidy clean
+.PHONY: help build static deb release image packages-test test-kubernetes check regress regress-counts regress-record sampler test test-e2e test-cold test-commands test-lab soak soak-whole cross macos race race-e2e precompile tools fuzz sim sim-groups sim-members sim-changes sim-leases sim-scripts sim-proxy sim-values mutations explore scenarios crashreplay crashstates powercut nonsense endurance compat load load-test profile bench bench-apply bench-compare bench-commands bench-cache bench-search bench-build baseline apidiff lint lint-drivers fmt fmt-drivers tidy clean
 
 help: ## print this list
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{printf "  make %-13s %s\n", $$1, $$2}'
@@ -117,6 +117,9 @@ static: ## build static programs, man pages and completions into dist/; GOARCH=a
 
 deb: static ## build the Debian package into dist/
 	packaging/deb/build.sh $(DIST)
+
+release: ## build packages and archives for amd64 and arm64, the chart and their checksums into dist/release/
+	GO=$(GO) packaging/release.sh $(DIST)
 
 image: static ## build the container image with docker, podman or buildah; ENGINE=program, IMAGE=name
 	packaging/image/context.sh $(DIST)
