@@ -153,7 +153,7 @@ func scalar(v Value, text []byte) (Value, error) {
 	case KindDouble:
 		var err error
 		v.Double, err = strconv.ParseFloat(string(text), 64)
-		ok = err == nil
+		ok = err == nil || errors.Is(err, strconv.ErrRange) // INCREX has the range of a long double
 	case KindBool:
 		ok = len(text) == 1 && (text[0] == 't' || text[0] == 'f')
 		v.Int = boolNumber(text)
