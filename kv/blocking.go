@@ -47,13 +47,20 @@ type waitKind struct {
 	kind   Type
 	group  string // of XREADGROUP
 	shared bool   // XREAD takes nothing away
+	short  int64  // so many elements are too few, as for BLMOVEM with EXACTLY
 }
 
 // Blocks reports whether the command asks to wait instead of answering null.
 func (p *Prepared) Blocks() bool { return blocks(p.spec, p.Command.Args) }
 
 func blocks(s *Spec, args [][]byte) bool {
-	return s != nil && s.Flags&Blocking != 0 && (!command.ReadsStreams(s) || command.HasBlockOption(s, args))
+	switch {
+	case s == nil || s.Flags&Blocking == 0:
+		return false
+	case s.Flags&command.Moves != 0 && command.ElementType(s) == TypeZSet:
+		return !bytes.Equal(args[1], args[2]) // no member ever moves to its own sorted set
+	}
+	return !command.ReadsStreams(s) || command.HasBlockOption(s, args)
 }
 
 // Wait describes a command that [Prepared.Blocks].
@@ -65,6 +72,7 @@ func (p *Prepared) Wait() Wait {
 		w.Timeout = d.Timeout
 		w.keys = d.Keys
 		w.demand = d.Count
+		w.wants.short = max(d.Least-1, 0)
 		w.target = d.Target
 		w.atLast = d.AtLast
 	} else {
@@ -98,7 +106,7 @@ func (w *Wait) Refundable() bool { return w.wants.kind != TypeStream && w.target
 // Refund returns the command that puts the elements of a reply back, for a client that has
 // gone. It returns nil if they are still in the state, as after BLMOVE and XREADGROUP.
 func (w *Wait) Refund(reply resp.Value) (args [][]byte) {
-	if w.wants.kind == TypeStream || len(reply.Elems) < 2 {
+	if !w.Refundable() || len(reply.Elems) < 2 {
 		return nil
 	}
 	key := reply.Elems[0].Str
@@ -237,7 +245,10 @@ func countElements(c *command.Call, key []byte, from waitKind) int64 {
 	switch from.kind {
 	case TypeList:
 		l := draft.Open(c, key, TypeList)
-		return int64(l.Count())
+		if n := int64(l.Count()); n > from.short {
+			return n
+		}
+		return 0
 	case TypeZSet:
 		z := draft.OpenSortedSet(c, key)
 		return int64(z.Len())

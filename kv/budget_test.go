@@ -61,6 +61,7 @@ var costliest = attackTable{
 	"diskv.revoke":            {words("REFUND")},
 	"diskv.served":            {words("")},
 	"diskv.slot":              {words("{a}v")},
+	"diskv.if":                {words("IFEQ {a}v $value IFEQ {a}v $value")},
 	"diskv.watch":             {distinct(mostArgs)},
 	"eval":                    {words("$endless 0"), words("$source 0"), words("return(KEYS) 0 $value")},
 	"eval_ro":                 {words("$source 0")},

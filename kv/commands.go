@@ -49,6 +49,11 @@ var storeCommands = command.Group("server", []command.Entry{
 		Syntax: "@key #numwatched [(token watched-key)...] [(#numargs command [arg...])...]",
 		Group:  "transactions", Since: "0.1.0", Complexity: "Depends on the commands.", Summary: "Execute commands atomically if watched keys have not changed"},
 
+	{Name: "diskv.if", Arity: -2, Flags: ReadOnly | AnyUser | NoScript | NoMulti | command.MovableKeys | command.HasConditions | command.NoTouch, Keys: command.Keys{Use: "RO access"},
+		Run: checkConditions, Level: release.ExecConditions,
+		Syntax: "(IFEQ:(@key value)|IFNE:(@key value)|NX:@nonexisting-key|XX:@existing-key)...",
+		Group:  "transactions", Since: "0.8.0", Complexity: "O(N) for N conditions.", Summary: "Check the conditions of EXEC, as the first command of DISKV.EXEC"},
+
 	{Name: revokeName, Arity: -1, Flags: Write | command.NoData | AnyUser | NoScript | NoMulti,
 		Run: revokeAlone, Reply: command.OneValue, Level: release.Revocations,
 		Syntax: "[REFUND|ACK] [receipts]", Group: "generic", Since: "0.6.0", Complexity: "O(N) where N is the size of the kept reply.",

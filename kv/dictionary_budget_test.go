@@ -39,6 +39,8 @@ var dictionaryAttacks = typeAttacks{
 		"sdiff":        {words("{a}set {a}set2")},
 		"sdiffstore":   {words("{a}x {a}set {a}bigset")},
 		"sinter":       {words("{a}set {a}set2")},
+		"sdiffcard":    {words("2 {a}set {a}set2")},
+		"sunioncard":   {words("2 {a}set {a}set2")},
 		"sintercard":   {words("2 {a}set {a}set2")},
 		"sinterstore":  {words("{a}x {a}set {a}set")},
 		"sismember":    {words("{a}bigset $value")},

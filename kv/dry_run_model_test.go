@@ -260,6 +260,7 @@ func (w *dryTwins) compareExamples() {
 		"HPEXPIREAT hash 4000000001000 FIELDS 1 f", "HGETDEL hash FIELDS 1 f",
 		"LINSERT list BEFORE 0 a", "LREM list 1 a", "SORT list ALPHA STORE sorted", "BLMOVE list sorted LEFT LEFT 1", "BLMPOP 1 1 sorted LEFT",
 		"ZUNIONSTORE union 1 zset", "ZINTERSTORE inter 1 zset", "ZDIFFSTORE diff 1 zset", "ZREMRANGEBYSCORE zset 1 1", "BZMPOP 1 1 union MIN",
+		"BLMOVEM sorted list LEFT LEFT 1", "ZMOVE inter diff MIN", "BZMOVE diff inter MIN 1", "ZADD inter 1 a", "ZMOVEMEMBER inter diff MEMBERS 1 a",
 		"GEOADD places 1 1 a", "GEORADIUS places 1 1 9 km STORE near1", "GEORADIUSBYMEMBER places a 9 km STORE near2",
 		"GEOSEARCHSTORE near3 places FROMMEMBER a BYRADIUS 9 km",
 		"XADD stream 2-1 f v", "XADD stream 3-1 f v", "XADD stream 4-1 f v", "XREADGROUP GROUP 0 a STREAMS stream >", "XCLAIM stream 0 b 0 2-1",

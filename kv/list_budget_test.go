@@ -9,6 +9,7 @@ var listAttacks = typeAttacks{
 	},
 	costliest: attackTable{
 		"blmove":      {words("{a}biglist {a}list LEFT RIGHT 1e-4900")},
+		"blmovem":     {words("{a}biglist {a}list LEFT RIGHT 1e-4900")},
 		"blmpop":      {words("0 1 {a}list RIGHT COUNT 400000")},
 		"blpop":       {joined(repeated("{a}none", 60_000), words("0"))},
 		"brpop":       {words("{a}biglist 0")},
@@ -18,6 +19,7 @@ var listAttacks = typeAttacks{
 		"llen":        {words("{a}list")},
 		"diskv.merge": {words("{a}new {a}biglist LEFT")},
 		"lmove":       {words("{a}biglist {a}biglist LEFT RIGHT")},
+		"lmovem":      {words("{a}list {a}list LEFT LEFT COUNT 400000 BULK"), words("{a}list {a}biglist RIGHT LEFT COUNT 31 OBO")},
 		"lmpop":       {words("1 {a}list LEFT")},
 		"lpop":        {words("{a}list 400000")},
 		"lpos":        {words("{a}list v COUNT 0")},

@@ -30,6 +30,7 @@ func TestALongListTakesTheJobsOfWorkers(t *testing.T) {
 	m := newLongQueue(t)
 	for _, words := range [][]string{
 		strings.Fields("LMOVE other queue:a LEFT RIGHT"),
+		strings.Fields("LMOVEM queue:a queue:a LEFT RIGHT COUNT 2 OBO"),
 		evalWords(callArgs, "RPUSH queue:a x"),
 		{"RPUSH", "queue:a", `{"jid":"1","enqueued_at":1}`},
 		transactionOf(strings.Fields("SADD queues a"), []string{"LPUSH", "queue:a", `{"retry_count":0}`}),

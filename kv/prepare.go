@@ -317,7 +317,7 @@ func converterFor(spec *Spec, t *request.Transaction, args [][]byte) (c resp.Con
 		}
 		return c
 	}
-	for _, inner := range t.Commands {
+	for _, inner := range t.Body() {
 		c.Inner = append(c.Inner, command.Shape(inner.Spec, inner.Args))
 	}
 	return c

@@ -28,6 +28,7 @@ type sealedTrial struct {
 var listLines = []string{
 	"LPUSH @ %", "RPUSH @ %", "LPUSH @ % % % %", "RPUSH @ % % % %", "LPUSHX @ %", "RPUSHX @ %", "LPUSH @ % % % % % % % %",
 	"LPOP @", "RPOP @", "LPOP @ #", "RPOP @ #", "BRPOP @ @ 0", "LMPOP 2 @ @ ^ COUNT #", "LMOVE @ @ ^ ^", "RPOPLPUSH @ @", "BLMOVE @ @ ^ ^ 0",
+	"LMOVEM @ @ ^ ^ COUNT # OBO", "LMOVEM @ @ ^ ^ EXACTLY # BULK",
 	"LLEN @", "LINDEX @ ?", "LRANGE @ ? ?", "LRANGE @ 0 -1", "LTRIM @ # -#", "MEMORY USAGE @", "MGET @", "TYPE @",
 }
 

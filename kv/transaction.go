@@ -29,6 +29,36 @@ func watch(c *command.Call) {
 	c.Out = resp.AppendBulkString(c.Out, request.Token{Group: c.Env.(groupEnv).Group(), Slot: c.Space.Slot, DB: c.DB.Number}.String())
 }
 
+// checkConditions implements DISKV.IF condition ... It replies whether all of them hold.
+func checkConditions(c *command.Call) {
+	if !command.AreConditions(c.Args[1:]) {
+		c.Fail("ERR invalid check condition syntax")
+		return
+	}
+	if c.Checking() {
+		return
+	}
+	all := true
+	for rest := c.Args[1:]; all && len(rest) > 0 && c.Spend(work.Arg); {
+		var condition [][]byte
+		condition, rest = command.CutCondition(rest)
+		all = holds(c, condition)
+	}
+	c.Yes(all)
+}
+
+// holds looks up the key of a condition, and applies that.
+func holds(c *command.Call, condition [][]byte) bool {
+	word, key := condition[0], condition[1]
+	if len(condition) == 2 {
+		_, found := c.Peek(key)
+		return found == command.Is(word, "XX")
+	}
+	it, found := c.GetString(key)
+	equal := found && c.Equals(it, condition[2])
+	return equal == command.Is(word, "IFEQ")
+}
+
 // tombstoneWork is the price of reading a tombstone. It belongs to the log format.
 const tombstoneWork = 16
 

@@ -440,7 +440,7 @@ func (ws *Waiters) supply(l *waitQueue) int64 {
 
 // serve chooses the first waiters of a queue, until their demand covers a supply.
 func (ws *Waiters) serve(l *waitQueue, supply int64) {
-	for supply > 0 {
+	for supply > l.short {
 		switch w, ok := ordered.Of(l.idle).Min(); {
 		case !ok || l.shared && w.serial > l.key.changed:
 			return
@@ -492,7 +492,7 @@ func (ws *Waiters) start(withPush bool) (started bool) {
 				ws.late++
 			}
 			if w.target != nil {
-				ws.pushes = append(ws.pushes, push{db: w.Command.DB, key: w.target[0], kind: TypeList, count: 1})
+				ws.pushes = append(ws.pushes, push{db: w.Command.DB, key: w.target[0], kind: w.wants.kind, count: w.wants.short + 1})
 				if w.late {
 					ws.targets[w.targetKey()]++
 				}

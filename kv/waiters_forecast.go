@@ -127,7 +127,7 @@ func elementsAmong(kind Type, args int) int64 {
 }
 
 // otherPush returns the forecast for a write that is neither a plain push nor a script. LINSERT and LPUSHX have none, because
-// nobody waits for a list that exists.
+// only a BLMOVEM with EXACTLY waits for a list that exists. Its attempt follows in a later slot.
 func otherPush(db uint8, s *Spec, args [][]byte) (_ push, adds bool) {
 	whole := func(db uint8, key []byte) push { return push{db: db, key: key, count: plenty, guessed: true} }
 	if s.Flags&command.Moves != 0 {

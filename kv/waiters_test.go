@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv"
 )
 
@@ -133,6 +134,10 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 		"counts":       {"", "BLMPOP 0 1 k LEFT COUNT 2;BLMPOP 0 1 k LEFT COUNT 2;BLPOP k 0", "RPUSH k a b c", "k a b;k c;blocked", 1},
 		"sorted set":   {"", "BLPOP k 0;BZPOPMAX k 0;BZMPOP 0 1 k MIN", "ZADD k 1 a 2 b", "blocked;k b 2;k a 1", 1},
 		"chain":        {"", "BLPOP c 0;BRPOPLPUSH b c 0;BLMOVE a b LEFT LEFT 0", "RPUSH a x", "c x;x;x", 1},
+		"exactly":      {"", "BLMOVEM k j LEFT RIGHT 0 EXACTLY 3 OBO", "RPUSH k a;RPUSH k b;RPUSH k c d", "a b c", 4},
+		"too few":      {"", "BLMOVEM k j LEFT RIGHT 0 EXACTLY 3 OBO;BLPOP k 0", "RPUSH k a b", "blocked;k a", 1},
+		"bulk chain":   {"", "BLMOVEM b c LEFT LEFT 0 EXACTLY 2 BULK;BLMOVEM a b LEFT LEFT 0 EXACTLY 2 BULK", "RPUSH a x y", "x y;x y", 1},
+		"member chain": {"", "BZPOPMIN j 0;BZMOVE k j MAX 0 COUNT 2", "ZADD k 1 a 2 b", "j a 1;b 2 a 1", 1},
 		"transaction":  {"", "BLPOP k 0", "DISKV.EXEC k 0 3 LPUSH k a 3 LPUSH k b", "k b", 1},
 		"undone push":  {"", "BLPOP k 0;BLPOP k 0", "DISKV.EXEC k 0 3 LPUSH k a 3 SET k v;DEL k;LPUSH k b", "k b;blocked", 3},
 		"script":       {"", "BLPOP k 0;BLPOP k 0;BLPOP k 0", scriptPush + "k a b", "k a;k b;blocked", 2},
@@ -150,6 +155,9 @@ func TestWaitersAreServedInOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			split := func(s string) []string { return strings.FieldsFunc(s, func(r rune) bool { return r == ';' }) }
 			l := newWaitingLeader(t)
+			if strings.Contains(tc.waiters, "MOVEM") || strings.Contains(tc.waiters, "BZMOVE") {
+				l.store.RaiseLevel(release.BulkMoves)
+			}
 			l.settle(split(tc.before)...)
 			var clients []*waitingClient
 			for _, line := range split(tc.waiters) {

@@ -31,6 +31,7 @@ var sortedSetAttacks = typeAttacks{
 		do(joined(words("ZADD {a}smallzset"), scoredMembers("%de-300", draft.SmallSortedSet))())
 	},
 	costliest: attackTable{
+		"bzmove":           {words("{a}bigzset {a}zset MAX 0")},
 		"bzmpop":           {words("0 1 {a}zset MAX COUNT 300")},
 		"bzpopmax":         {words("{a}bigzset 0")},
 		"bzpopmin":         {words("{a}zset 0")},
@@ -44,6 +45,8 @@ var sortedSetAttacks = typeAttacks{
 		"zintercard":       {joined(words("20000"), repeated("{a}smallzset", 20_000))},
 		"zinterstore":      {words("{a}x 1 {a}bigzset")},
 		"zlexcount":        {words("{a}zset [a (~")},
+		"zmove":            {words("{a}zset {a}smallzset BYSCORE -inf inf"), words("{a}smallzset {a}zset MAX COUNT 31")},
+		"zmovemember":      {joined(words("{a}zset {a}smallzset NX MEMBERS 40000"), distinct(40_000))},
 		"zmpop":            {words("1 {a}zset MIN COUNT 1000")},
 		"zmscore":          {joined(words("{a}smallzset"), distinct(60_000))},
 		"zpopmax":          {words("{a}zset 39000")},

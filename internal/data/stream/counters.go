@@ -19,6 +19,8 @@ type Extent struct {
 	First  ID // zero without entries
 	// Revised selects the rules of Valkey 9.1. Those of Redis 7.0 miscount after some deletions.
 	Revised bool
+	// SkipsTrimmed leaves trimmed entries out of the lag, as Valkey 9.2 and Redis 8 do.
+	SkipsTrimmed bool
 }
 
 // deletedFrom reports whether the entries from an ID on may have a gap.
@@ -58,8 +60,11 @@ func (x Extent) Advance(g *Group, id ID) {
 
 // Lag returns the number of entries that a group has not received.
 func (x Extent) Lag(g Group) (lag int64, known bool) {
-	if g.Read == Unknown || x.Added == 0 || x.deletedFrom(g.Last) {
+	switch {
+	case g.Read == Unknown || x.Added == 0 || x.deletedFrom(g.Last):
 		g.Read = x.addedUpTo(g.Last)
+	case x.SkipsTrimmed && (x.Length == 0 || g.Last.Less(x.First)):
+		return x.Length, true
 	}
 	return x.Added - g.Read, g.Read != Unknown
 }

@@ -109,6 +109,8 @@ type Call struct {
 	// DeepPaths says whether such edits create the missing objects of their paths. CreatedPaths means that one has.
 	DeepPaths    deeppaths.Setting
 	CreatedPaths bool
+	// Moved has the elements of an LMOVEM for its echo, in the order of their pushes.
+	Moved [][]byte
 	// Searched marks a query whose only key has been looked up. Found is its item, or zero.
 	Searched bool
 	Found    keyspace.Item
@@ -129,8 +131,9 @@ type Call struct {
 type Demand struct {
 	Timeout int64    // ms; 0: none
 	Keys    [][]byte // that have the elements
+	Least   int64    // it takes nothing from a key with fewer elements
 	Count   int64    // the most elements that the command takes
-	Target  [][]byte // the key that gets the element, if there is one
+	Target  [][]byte // the key that gets the elements, if there is one
 	AtLast  bool     // it takes from the tail of a list
 }
 
@@ -216,9 +219,9 @@ func scattered(it keyspace.Item) bool {
 	return large != nil && large.Bytes() >= work.ColdBytes && (kind == keyspace.TypeHash || kind == keyspace.TypeSet || kind == keyspace.TypeZSet)
 }
 
-// reads reports whether the command looks its keys up for their values.
+// reads reports whether the command looks its keys up for their values. The conditions of EXEC count as no reads.
 func (c *Call) reads() bool {
-	return c.Spec.Flags&ReadOnly != 0 || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0
+	return c.Spec.Flags&(ReadOnly|HasConditions) == ReadOnly || c.Spec.Flags&ReturnsOld != 0 && c.Spec.reply.values(c.Args) > 0
 }
 
 // Lookups counts the keys that reads have found, and those that they have not.

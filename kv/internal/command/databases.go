@@ -13,10 +13,10 @@ type OtherDatabases uint8
 
 // The kinds of such commands.
 const (
-	SelectsDatabase OtherDatabases = 1 + iota // SELECT db
-	SwapsDatabases                            // SWAPDB db db
-	DatabaseLast                              // MOVE key db
-	DatabaseOption                            // COPY key key [DB db] ...
+	SelectsDatabase  OtherDatabases = 1 + iota // SELECT db
+	SwapsDatabases                             // SWAPDB db db
+	DatabaseAfterKey                           // MOVE key db ...
+	DatabaseOption                             // COPY key key [DB db] ...
 	AllDatabases
 )
 
@@ -50,8 +50,10 @@ func (s *Spec) needDatabases(r *acl.Request, at Place, args [][]byte) {
 	}
 	r.DB, r.UsesDB = at.DB, len(r.Keys) > 0
 	switch s.databases {
-	case SelectsDatabase, DatabaseLast:
-		need(args[len(args)-1])
+	case SelectsDatabase:
+		need(args[1])
+	case DatabaseAfterKey:
+		need(args[2])
 	case SwapsDatabases:
 		need(args[1])
 		need(args[2])

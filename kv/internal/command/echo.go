@@ -18,7 +18,12 @@ type Echoer interface {
 	Echo(c *Call, run func(*Call), form Echo)
 	// Sharing reports that the next change gives a key the tree of another key.
 	Sharing()
+	// Deletion records the DEL of a key.
+	Deletion(db uint8, key []byte)
 }
+
+// EchoDeletion lets an [Echo] record the DEL of a key in any database, before its own command.
+func (c *Call) EchoDeletion(db uint8, key []byte) { c.echoer().Deletion(db, key) }
 
 // echoer returns the watcher that is an Echoer, or nil. A space has at most one.
 func (c *Call) echoer() Echoer {

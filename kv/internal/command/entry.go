@@ -62,6 +62,9 @@ type Keys struct {
 // OneKey describes a command whose first argument is its only key.
 func OneKey(use string) Keys { return Keys{First: 1, Last: 1, Step: 1, Use: use} }
 
+// MoveKeys describes the source and the destination of a command that moves elements.
+var MoveKeys = Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"}
+
 // New returns the spec of an entry.
 func New(e Entry) *Spec {
 	s := &Spec{

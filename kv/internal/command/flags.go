@@ -61,7 +61,7 @@ const (
 	KeysOnly                                          // neither reads nor changes the values of its keys
 	DropsValues                                       // replaces or removes them, normally without reading them
 	ByLog                                             // a script gets its true reply only in the log
-	Moves                                             // has DenyOOM, but only moves an element of a list to the key in its second argument
+	Moves                                             // has DenyOOM, but only moves elements to the key in its second argument
 	ArityOnly                                         // has nothing to check but its arity, so its function never sees [Call.Checking]
 	TakesSealed                                       // works on a sealed list; any other command that opens one is refused
 	endOfPrivateFlags
@@ -70,6 +70,10 @@ const (
 // keysOption means that the keys may follow the option KEYS. It is no [keyLayout], because
 // its value is part of the exported Migrates.
 const keysOption Flags = 1 << 53
+
+// HasConditions means that the arguments are the conditions of EXEC, each with a key. It is no [keyLayout] either, because
+// the server's entry for EXEC must get it.
+const HasConditions = keysOption << 1
 
 const _ = keysOption - endOfPrivateFlags // overflows if the private flags reach keysOption
 

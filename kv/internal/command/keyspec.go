@@ -92,6 +92,10 @@ func (s *Spec) KeyFlags(args [][]byte, n int) []string {
 // KeyPositions yields the positions of all keys, in ascending order.
 func KeyPositions(s *Spec, args [][]byte) iter.Seq[int] {
 	return func(yield func(int) bool) {
+		if s.Flags&HasConditions != 0 {
+			conditionKeys(args, yield)
+			return
+		}
 		if s.layout == DestinationFirst && len(args) > 1 && !yield(1) {
 			return
 		}
@@ -140,7 +144,7 @@ func (s *Spec) fixedKeys() [3]int {
 
 // keySpecs returns the encoded key specifications of Redis 7.
 func (s *Spec) keySpecs() (specs [][]byte) {
-	if s.FirstKey == 0 {
+	if s.FirstKey == 0 && s.Flags&HasConditions == 0 {
 		return nil
 	}
 	uses := strings.Split(s.KeyUse, ",")
@@ -153,6 +157,8 @@ func (s *Spec) keySpecs() (specs [][]byte) {
 	index := func(i int) []byte { return keySearch("index", "index", i) }
 	upTo := func(last int) []byte { return keySearch("range", "lastkey", last, "keystep", s.Step, "limit", 0) }
 	switch first, last := s.FirstKey, s.LastKey; {
+	case s.Flags&HasConditions != 0:
+		add(0, keySearch("unknown"), keySearch("unknown"))
 	case s.Flags&keysOption != 0:
 		uses = append(uses, s.KeyUse+" incomplete") // a key may be named KEYS
 		add(0, index(first), upTo(0))

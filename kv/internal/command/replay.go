@@ -1,5 +1,7 @@
 package command
 
+import "diskv/internal/release"
+
 // AsAtFirst returns the entry with which feature level 0.1 sees a command, whose keys decide on
 // refusals. It may replace an element of args: that level's search for keys and for BLOCK ends at
 // the option CLAIM, as at any unknown word.
@@ -9,7 +11,12 @@ func AsAtFirst(s *Spec, args [][]byte) *Spec {
 			args[r.claimAt] = []byte("?????")
 		}
 	}
-	if LevelWith(s, len(args)) == s.Level() {
+	return AsAt(s.Level(), s, len(args))
+}
+
+// AsAt returns the entry with which a feature level sees a command with n arguments. Below [Entry.OptionsLevel] its arity is fixed.
+func AsAt(l release.Level, s *Spec, n int) *Spec {
+	if LevelWith(s, n) <= l {
 		return s
 	}
 	fixed := *s

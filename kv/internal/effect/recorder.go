@@ -154,14 +154,24 @@ func (r *Recorder) Echo(c *command.Call, run func(*command.Call), form command.E
 	r.firstKey = nil
 }
 
+// Deletion implements [command.Echoer].
+func (r *Recorder) Deletion(db uint8, key []byte) { r.command(db, "DEL", key) }
+
 // InEcho lets a [command.Echo] record commands for a key itself. The change has no old item.
 func InEcho(c *command.Call, key []byte) *Change {
+	change := WithoutItems(c, key)
+	next, _ := c.DB.Get(shard.Of(key), key)
+	next, err := c.DB.Load(next, c.Budget)
+	change.broken = change.broken || err != nil
+	change.Next = next
+	return change
+}
+
+// WithoutItems is [InEcho] for an echo that needs no value.
+func WithoutItems(c *command.Call, key []byte) *Change {
 	for _, w := range c.Space.Watchers() {
 		if r, ok := w.(*Recorder); ok {
-			next, _ := c.DB.Get(shard.Of(key), key)
-			next, err := c.DB.Load(next, c.Budget)
-			r.broken = r.broken || err != nil
-			return &Change{unit: &r.unit, db: c.DB.Number, Key: key, Next: next}
+			return &Change{unit: &r.unit, db: c.DB.Number, Key: key}
 		}
 	}
 	panic("effect: an echo runs without a recorder")

@@ -1,8 +1,11 @@
 package exec
 
 import (
+	"strings"
+
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/resp"
+	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
 	"diskv/internal/state/undomark"
 	"diskv/kv/internal/command"
@@ -13,7 +16,7 @@ import (
 // ReapPerCommand is the number of expired keys that each logged command removes. It belongs to the log format.
 const ReapPerCommand = 2
 
-// transact executes a transaction. If a watched key may have changed, it executes nothing and replies with null.
+// transact executes a transaction. If a watched key may have changed, or a condition fails, it executes nothing and replies with null.
 func (e *Executor) transact(t *request.Transaction) {
 	c := &e.Call
 	e.host.SetInTransaction(true)
@@ -22,24 +25,30 @@ func (e *Executor) transact(t *request.Transaction) {
 		c.Out = resp.AppendNull(c.Out)
 		return
 	}
+	if conditions := t.Conditions(); conditions != nil {
+		if met := runConditions(c, conditions); !met {
+			return
+		}
+	}
 	whole := c.Has(release.WholeRestores) && undomark.Restores(c.Args)
 	if c.Logged {
 		e.host.Reap(ReapPerCommand * (len(t.Commands) - 1))
 	}
-	c.Out = resp.AppendArray(c.Out, len(t.Commands))
+	body := t.Body()
+	c.Out = resp.AppendArray(c.Out, len(body))
 	e.Counting.Begin()
 	now := e.Counting.Now()
 	reported := 0 // the reads among so many commands
 	if e.host.WantsReads() {
 		reported = t.LastWrite()
 	}
-	for i := range t.Commands {
-		part := &t.Commands[i]
+	for i := range body {
+		part := &body[i]
 		if !c.Spend(c.Prices().Command) {
 			break
 		}
 		if i%prefetchedCommands == 0 {
-			prefetchFirstKeys(c, t.Commands[i:min(i+prefetchedCommands, len(t.Commands))])
+			prefetchFirstKeys(c, body[i:min(i+prefetchedCommands, len(body))])
 		}
 		c.Args, c.Shard, c.Crossed = part.Args, part.Shard, part.Crossed
 		if d := c.Deny(part.Spec, c.Args); d.Reason != acl.Allowed {
@@ -59,6 +68,26 @@ func (e *Executor) transact(t *request.Transaction) {
 			abandonIfAtomic(c, whole, c.Out[start:])
 		}
 	}
+}
+
+// runConditions runs the conditions of EXEC. Unless they hold, it appends the whole reply of the transaction and returns false.
+func runConditions(c *command.Call, conditions *request.Part) bool {
+	defer func(args [][]byte) { c.Args = args }(c.Args)
+	c.Args, c.Shard, c.Crossed = conditions.Args, conditions.Shard, conditions.Crossed
+	start := len(c.Out)
+	if d := c.Deny(conditions.Spec, c.Args); d.Reason != acl.Allowed {
+		c.Fail(d.Reply())
+	} else if c.Spend(c.Prices().Command) {
+		c.Run(conditions.Spec)
+	}
+	met, failure := string(c.Out[start:]) == ":1\r\n", command.ErrorText(c.Out[start:])
+	c.Out = c.Out[:start]
+	if failure != "" {
+		c.Fail(verdict.Discarded + strings.TrimPrefix(failure, "ERR "))
+	} else if !met {
+		c.Out = resp.AppendNull(c.Out)
+	}
+	return met
 }
 
 // abandonIfAtomic undoes a transaction in which a command has failed, if it must run as a whole. Any other one goes on, as in Redis.

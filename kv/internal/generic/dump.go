@@ -19,11 +19,11 @@ var dumpCommands = command.Group("generic", []command.Entry{
 	{Name: "dump", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: dumpKey, Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output", Since: "2.6.0", Complexity: "O(N)", Summary: "Serialize a value in the format of Redis"},
 	{Name: "restore", Arity: -4, Flags: command.Write | command.DenyOOM | command.InDangerous | command.DropsValues, Keys: command.OneKey("OW update"), Run: restoreKey,
-		Syntax: "@key #ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME:#seconds] [FREQ:#frequency]",
+		Syntax: "@key #ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME:#seconds|FREQ:#frequency]",
 		Since:  "2.6.0", Complexity: "O(N*log(N))", Summary: "Set a key to a serialized value"},
 	{Name: "restore-asking", Arity: -4, Flags: command.Write | command.DenyOOM | command.InKeyspace | command.InDangerous | command.DropsValues, Keys: command.OneKey("OW update"),
 		Run:    restoreKey,
-		Syntax: "@key #ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME:#seconds] [FREQ:#frequency]",
+		Syntax: "@key #ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME:#seconds|FREQ:#frequency]",
 		Group:  "server", Since: "3.0.0", Complexity: "O(N*log(N))", Summary: "RESTORE, as MIGRATE sends it in a cluster"},
 })
 

@@ -190,3 +190,5 @@ func BenchmarkFlush(b *testing.B) {
 		})
 	}
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }

@@ -61,8 +61,13 @@ func selectDatabase(c *command.Call) {
 	}
 }
 
-// move implements MOVE key db. The key keeps its time to live.
+// move implements MOVE key db [REPLACE]. The key keeps its time to live.
 func move(c *command.Call) {
+	replace := len(c.Args) == 4 && command.Is(c.Args[3], "REPLACE")
+	if len(c.Args) > 3 && !replace {
+		c.Fail(command.ErrSyntax)
+		return
+	}
 	if !plain(c, "MOVE") {
 		return
 	}
@@ -76,13 +81,22 @@ func move(c *command.Call) {
 	}
 	defer c.Space.NetLosses(c.Space.Journal.Len())
 	key := c.Args[1]
-	moved := copyTo(c, key, to, key, false)
+	moved := copyTo(c, key, to, key, replace)
 	if moved {
 		c.Remove(key)
 		c.Notify(command.GenericEvents, "move_from", key)
 		c.NotifyIn(to, command.GenericEvents, "move_to", key)
 	}
 	c.Yes(moved)
+}
+
+// asPlainMove deletes the key at the target in place of REPLACE, which only Valkey 9.2 has.
+var asPlainMove command.Echo = func(c *command.Call, key []byte) [][]byte {
+	if len(c.Args) > 3 {
+		target, _ := ParseDatabase(c.Args[2], c.Databases, false)
+		c.EchoDeletion(target, key)
+	}
+	return c.Args[:3]
 }
 
 // swapDatabases implements SWAPDB index1 index2.

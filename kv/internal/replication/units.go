@@ -149,6 +149,9 @@ func (r *unitRunner) admit(a *request.Admission, args [][]byte, full bool) *link
 	if resolved.Named == nil || refusal == "" && !takesFromSource(resolved.Spec, r.at.Level) {
 		return &linkError{"diskv lacks the command " + upstream.Describe(args) + ": stop its use at the source, and delete its keys there", true}
 	}
+	if refusal == "" && command.LevelWith(resolved.Spec, len(args)) > max(r.at.Level, release.RelaxedArity) {
+		refusal = command.WrongArguments(resolved.Spec.Name)
+	}
 	if refusal == "" {
 		refusal = a.AdmitAs(r.at.Commands, resolved.Spec, args, &request.Pacer{Pause: r.at.Pause})
 	}

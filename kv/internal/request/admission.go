@@ -27,6 +27,8 @@ type Admission struct {
 	long    bool     // the command has more arguments or parts than feature level 0.1 allows it
 	longKey bool     // an argument in the place of a key is larger than any key
 
+	optionsLevel release.Level // that accepts its number of arguments
+
 	AtFirst       bool         // set before the checks: the group has feature level 0.1
 	ShortKeys     bool         // set before the checks: the group lacks [release.LongKeyArguments]
 	NeedsReplicas bool         // min-replicas-to-write applies
@@ -36,7 +38,7 @@ type Admission struct {
 // Level returns the feature level of the command. A transaction has the highest
 // level of its commands.
 func (a *Admission) Level() release.Level {
-	l := a.Spec.Level()
+	l := max(a.Spec.Level(), a.optionsLevel)
 	if a.long {
 		l = max(l, release.UnboundedArguments)
 	}
@@ -97,7 +99,8 @@ func (a *Admission) Admit(table *Table, args [][]byte, pace *Pacer) (refusal str
 
 // AdmitAs is Admit for a resolved command. It checks the keys, and each command of a transaction.
 func (a *Admission) AdmitAs(table *Table, s *command.Spec, args [][]byte, pace *Pacer) (refusal string) {
-	a.Spec, a.long = s, len(args) > command.MaxArgs || command.LevelWith(s, len(args)) > s.Level()
+	a.Spec, a.long = s, len(args) > command.MaxArgs
+	a.optionsLevel = command.LevelWith(s, len(args))
 	if command.IsTransaction(s) {
 		refusal = a.takeTransaction(table, args, pace)
 	} else {

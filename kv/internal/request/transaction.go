@@ -17,6 +17,9 @@ import (
 // MULTI and WATCH keep state in a connection, which a change of the leader would lose. So the server sends a whole
 // transaction as one command, DISKV.EXEC. A watch is only a token that names a slot: each key knows the slot of its
 // last change, so any member can decide alike whether it has changed since.
+//
+// The conditions of EXEC travel as a first command, DISKV.IF. So their keys are routed, permitted and loaded like any others.
+// Only the reply differs: it has no element for that command.
 
 // The limits of a transaction at feature level 0.1, which any member can hold. They belong to the log format.
 const (
@@ -183,7 +186,7 @@ func (a *Admission) takeTransaction(table *Table, args [][]byte, pace *Pacer) (r
 		}
 		words := rest[:n:n]
 		rest = rest[n:]
-		if spec, ok := table.Find(words); ok && !spec.InTransactions() {
+		if spec, ok := table.Find(words); ok && !t.accepts(spec) {
 			return fmt.Sprintf("ERR %s is not allowed in transactions", strings.ToUpper(spec.Name))
 		}
 		pace.Step()
@@ -198,6 +201,27 @@ func (a *Admission) takeTransaction(table *Table, args [][]byte, pace *Pacer) (r
 	}
 	a.long = a.long || len(t.Commands) > MaxTransaction || len(t.Watched) > MaxWatched
 	return ""
+}
+
+// accepts reports whether a command may be the next one.
+func (t *Transaction) accepts(s *command.Spec) bool {
+	return s.InTransactions() || len(t.Commands) == 0 && s.Flags&command.HasConditions != 0
+}
+
+// Conditions returns the command with the conditions of EXEC, or nil.
+func (t *Transaction) Conditions() *Part {
+	if len(t.Commands) == 0 || t.Commands[0].Spec.Flags&command.HasConditions == 0 {
+		return nil
+	}
+	return &t.Commands[0]
+}
+
+// Body returns the commands that have an element in the reply.
+func (t *Transaction) Body() []Part {
+	if t.Conditions() != nil {
+		return t.Commands[1:]
+	}
+	return t.Commands
 }
 
 // countCommands returns the number of well-formed commands at the start of a transaction's words.
@@ -242,9 +266,9 @@ func TransactionKeys(table *Table, args [][]byte) [][]byte {
 	return keys
 }
 
-// LastWrite returns the index of the last command that may write, or -1.
+// LastWrite returns the index in the body of the last command that may write, or -1.
 func (t *Transaction) LastWrite() int {
-	for i, c := range slices.Backward(t.Commands) {
+	for i, c := range slices.Backward(t.Body()) {
 		if c.Write {
 			return i
 		}
@@ -267,8 +291,9 @@ func (t *Transaction) FinalReads() (keys [][]byte) {
 
 // Reshape converts the reply of the transaction to the shapes of RESP3.
 func (t *Transaction) Reshape(reply []byte) []byte {
-	end := len(t.Commands)
-	for end > 0 && command.Shape(t.Commands[end-1].Spec, t.Commands[end-1].Args) == 0 {
+	body := t.Body()
+	end := len(body)
+	for end > 0 && command.Shape(body[end-1].Spec, body[end-1].Args) == 0 {
 		end--
 	}
 	if end == 0 || resp.Kind(reply[0]) != resp.KindArray {
@@ -276,7 +301,7 @@ func (t *Transaction) Reshape(reply []byte) []byte {
 	}
 	head := bytes.IndexByte(reply, '\n') + 1
 	out, rest := append(make([]byte, 0, len(reply)), reply[:head]...), reply[head:]
-	for _, c := range t.Commands[:end] {
+	for _, c := range body[:end] {
 		out, rest = resp.Reshape(out, rest, command.Shape(c.Spec, c.Args))
 	}
 	return append(out, rest...)

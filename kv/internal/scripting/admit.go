@@ -108,7 +108,7 @@ func (h *host) find(args [][]byte) (spec *command.Spec, known bool) {
 	case !h.outer.Has(release.RelaxedArity):
 		return command.AsAtFirst(spec, args), true
 	}
-	return spec, true
+	return command.AsAt(h.outer.Level, spec, len(args)), true
 }
 
 // checkDeclared counts a command of a script in a plain group, if its keys could lie in another group

@@ -16,6 +16,9 @@ const (
 	errTimeoutNotFloat = "ERR timeout is not a float or out of range"
 )
 
+// ErrCount refuses the COUNT of a pop or a move.
+const ErrCount = "ERR count should be greater than 0"
+
 // ParseTimeout checks argument i, the timeout of a blocking command.
 func ParseTimeout(c *command.Call, i int) bool {
 	ms, ok := parseSeconds(c, i)
@@ -76,7 +79,7 @@ func MultiPop(c *command.Call, first, last string) (keys [][]byte, atLast bool, 
 	p := OptionsFrom(c, end+1)
 	for p.Check(ok); p.More(); {
 		if count == 0 && p.Takes("COUNT", 1) {
-			count = p.AtLeast(1, "ERR count should be greater than 0")
+			count = p.AtLeast(1, ErrCount)
 		} else {
 			p.Fail(command.ErrSyntax)
 		}

@@ -58,12 +58,15 @@ func (w Window) Narrow(from, to int, reverse bool) (int, int) {
 const FewToSort = 64
 
 // CountLimit parses the arguments "[LIMIT n]" from argument i on. 0 means no limit.
-func CountLimit(c *command.Call, i int) (limit int64, ok bool) {
+// takesApprox also accepts APPROX, which has no effect.
+func CountLimit(c *command.Call, i int, takesApprox bool) (limit int64, ok bool) {
 	p := OptionsFrom(c, i)
 	for p.More() {
-		if p.Takes("LIMIT", 1) {
+		switch {
+		case p.Takes("LIMIT", 1):
 			limit = p.AtLeast(0, "ERR LIMIT can't be negative")
-		} else {
+		case takesApprox && p.Flag("APPROX"):
+		default:
 			p.Fail(command.ErrSyntax)
 		}
 	}

@@ -27,6 +27,12 @@ const (
 	floatMaxDecimals = 5000
 )
 
+// LargestFloat returns the largest finite number.
+func LargestFloat() *big.Float {
+	mantissa := new(big.Float).SetPrec(floatMantissa).SetUint64(1<<floatMantissa - 1)
+	return mantissa.SetMantExp(mantissa, floatMaxExponent-floatMantissa)
+}
+
 // ParseFloat parses a number as C's strtold does. The number is decimal or
 // hexadecimal, with an optional fraction and exponent, or an infinity. ok is
 // false if b is no number or is out of range.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -120,6 +122,25 @@ func (m *Machine) Expect(pairs ...string) {
 	m.T.Helper()
 	for i := 0; i < len(pairs); i += 2 {
 		require.Contains(m.T, golden.OneLine(m.Do(pairs[i])), pairs[i+1], pairs[i])
+	}
+}
+
+// PlayRecordings runs the scripts in testdata/*.txt, whose replies are those of the server that names the file.
+func PlayRecordings(t *testing.T) {
+	t.Helper()
+	files, _ := filepath.Glob("testdata/*.txt")
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		require.NoError(t, err)
+		for _, script := range golden.ParseScripts(string(text)) {
+			m := New(t)
+			m.Store.RaiseLevel(release.Current)
+			for _, step := range script.Steps {
+				require.Equal(t, step.Reply, golden.OneLine(m.Do(step.Line)), "%s, %s: %s", file, script.Name, step.Line)
+			}
+			require.Equal(t, m.Store.Digest(), CopyOf(t, m.Store).Digest())
+		}
 	}
 }
 

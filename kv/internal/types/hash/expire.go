@@ -16,9 +16,9 @@ const (
 
 var hashExpiryCommands = command.Group("hash", []command.Entry{
 	{Name: "hexpire", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expireFields("EX"), Level: release.FieldExpiry,
-		Syntax: "@key #seconds [NX|XX|GT|LT] " + fieldsSyntax, Since: "7.4.0", Complexity: perField, Summary: "Let fields expire after some seconds"},
+		Syntax: "@key #seconds [NX|([XX] [GT|LT])] " + fieldsSyntax, Since: "7.4.0", Complexity: perField, Summary: "Let fields expire after some seconds"},
 	{Name: "hexpireat", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expireFields("EXAT"), Level: release.FieldExpiry,
-		Syntax: "@key ^unix-time-seconds [NX|XX|GT|LT] " + fieldsSyntax,
+		Syntax: "@key ^unix-time-seconds [NX|([XX] [GT|LT])] " + fieldsSyntax,
 		Since:  "7.4.0", Complexity: perField, Summary: "Let fields expire at a Unix time in seconds"},
 	{Name: "hexpiretime", Arity: -5, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"),
 		Run: fieldTimes(1000, false), Level: release.FieldExpiry,
@@ -33,9 +33,9 @@ var hashExpiryCommands = command.Group("hash", []command.Entry{
 	{Name: "hpersist", Arity: -5, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: hpersist, Level: release.FieldExpiry,
 		Syntax: "@key " + fieldsSyntax, Since: "7.4.0", Complexity: perField, Summary: "Remove the expiry of fields"},
 	{Name: "hpexpire", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expireFields("PX"), Level: release.FieldExpiry,
-		Syntax: "@key #milliseconds [NX|XX|GT|LT] " + fieldsSyntax, Since: "7.4.0", Complexity: perField, Summary: "Let fields expire after some milliseconds"},
+		Syntax: "@key #milliseconds [NX|([XX] [GT|LT])] " + fieldsSyntax, Since: "7.4.0", Complexity: perField, Summary: "Let fields expire after some milliseconds"},
 	{Name: "hpexpireat", Arity: -6, Flags: command.Write | command.Fast, Keys: command.OneKey("RW update"), Run: expireFields("PXAT"), Level: release.FieldExpiry,
-		Syntax: "@key ^unix-time-milliseconds [NX|XX|GT|LT] " + fieldsSyntax,
+		Syntax: "@key ^unix-time-milliseconds [NX|([XX] [GT|LT])] " + fieldsSyntax,
 		Since:  "7.4.0", Complexity: perField, Summary: "Let fields expire at a Unix time in milliseconds"},
 	{Name: "hpexpiretime", Arity: -5, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"),
 		Run: fieldTimes(1, false), Level: release.FieldExpiry,

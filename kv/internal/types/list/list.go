@@ -17,10 +17,14 @@ import (
 )
 
 var listCommands = command.Group("list", []command.Entry{
-	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "blmove", Arity: 6, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
 		Run: lmove, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("LMOVE"), Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) %timeout",
 		Since:  "6.2.0", Complexity: "O(log(N))", Summary: "Wait for an element, and move it between lists"},
+	{Name: "blmovem", Arity: -6, Flags: command.Write | command.DenyOOM | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
+		Run: lmoveMany, Reply: command.ManyValues, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPopAndPush, Idle: command.InAnyForm, Level: release.BulkMoves,
+		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) %timeout " + amountSyntax,
+		Since:  "8.10.0", Complexity: "That of LMOVEM.", Summary: "Wait for elements, and move them between lists"},
 	{Name: "blmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops | command.TakesSealed, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
 		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asLMPop, Idle: command.InAnyForm,
 		Syntax: "%timeout #numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
@@ -31,7 +35,7 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "brpop", Arity: -3, Flags: command.Write | command.FirstNoScript | command.Blocking | command.Pops | command.TakesSealed, Keys: command.Keys{First: 1, Last: -2, Step: 1, Use: "RW access delete"},
 		Run: popAnyList(atTail), Reply: command.OneValue, Shape: command.NullArrays, Elements: keyspace.TypeList, Echo: asPop("RPOP"), Idle: command.InAnyForm,
 		Syntax: "@key... %timeout", Since: "2.0.0", Complexity: "O(K+log(N)) for K keys.", Summary: "Wait for any of the lists, and take its last element"},
-	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "brpoplpush", Arity: 4, Flags: command.Write | command.DenyOOM | command.FirstNoScript | command.Blocking | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
 		Run: rpopLPush, Reply: command.OneValue, Elements: keyspace.TypeList, Echo: withoutTimeout("RPOPLPUSH"), Idle: command.InAnyForm,
 		Syntax: "@source @destination %timeout",
 		Since:  "2.2.0", Complexity: "O(log(N))", Summary: "Wait for a list, and move its last element to the head of another"},
@@ -41,9 +45,13 @@ var listCommands = command.Group("list", []command.Entry{
 		Syntax: "@key (BEFORE|AFTER) pivot element", Since: "2.2.0", Complexity: "O(M) for M visited elements.", Summary: "Add an element next to another one"},
 	{Name: "llen", Arity: 2, Flags: command.ReadOnly | command.Fast | command.TakesSealed, Keys: command.OneKey("RO"), Run: value.LengthOf(keyspace.TypeList),
 		Syntax: "@key", Since: "1.0.0", Complexity: "O(1)", Summary: "Count the elements"},
-	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "lmove", Arity: 5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
 		Run: lmove, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT)", Since: "6.2.0", Complexity: "O(log(N))", Summary: "Move an element between lists"},
+	{Name: "lmovem", Arity: -5, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
+		Run: lmoveMany, Reply: command.ManyValues, Shape: command.NullArrays, Echo: asPopAndPush, Idle: command.InAnyForm, Level: release.BulkMoves,
+		Syntax: "@source @destination (LEFT|RIGHT) (LEFT|RIGHT) " + amountSyntax,
+		Since:  "8.10.0", Complexity: "O(log(N)+M) for M moved elements.", Summary: "Move several elements between lists"},
 	{Name: "lmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops | command.TakesSealed, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
 		Run: lmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Echo: asLMPop, Idle: command.InAnyForm, Refund: refundLMPop,
 		Syntax: "#numkeys @key... (LEFT|RIGHT) [COUNT:#count]",
@@ -71,7 +79,7 @@ var listCommands = command.Group("list", []command.Entry{
 	{Name: "rpop", Arity: -2, Flags: command.Write | command.Fast | command.Pops | command.TakesSealed, Keys: command.OneKey("RW access delete"),
 		Run: popList(atTail), Reply: command.ManyWithCount, Shape: command.NullArrayWithCount, Echo: command.AsGiven, Idle: command.InAnyForm, Refund: refundList(atTail),
 		Syntax: "@key [#count]", Since: "1.0.0", Complexity: "That of LPOP.", Summary: "Take elements from the tail"},
-	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "rpoplpush", Arity: 3, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves | command.TakesSealed, Keys: command.MoveKeys,
 		Run: rpopLPush, Reply: command.OneValue, Echo: command.AsGiven, Idle: command.InAnyForm,
 		Syntax: "@source @destination", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Move the last element of a list to the head of another"},
 	{Name: "rpush", Arity: -3, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds | command.ArityOnly | command.TakesSealed, Keys: command.OneKey("RW insert"),
@@ -98,9 +106,9 @@ func (l *list) open(c *command.Call, key []byte) { l.Open(c, key, keyspace.TypeL
 
 // push adds the elements one after another at an end.
 func (l *list) push(tail bool, elements ...[]byte) (event string) {
-	at, event := 0, "lpush"
+	at := 0
 	if tail {
-		at, event = l.Len(), "rpush"
+		at = l.Len()
 	}
 	element := func(i int) []byte {
 		if tail {
@@ -123,7 +131,7 @@ func (l *list) push(tail bool, elements ...[]byte) (event string) {
 		l.Splice(at, at, entries...)
 	}
 	l.resized(tail, count, size)
-	return event
+	return pushEvent(tail)
 }
 
 func pushAt(tail bool) keyspace.Act {
@@ -150,10 +158,8 @@ func (l *list) cut(tail bool, n int) {
 
 // pop moves n elements from an end to the reply, and returns the last of them.
 func (l *list) pop(tail bool, n int) (element []byte, event string) {
-	for l.plainAt(tail) < n {
-		if going := l.openBlock(tail); !going {
-			return nil, ""
-		}
+	if going := l.openEnd(tail, n); !going {
+		return nil, ""
 	}
 	from, to := l.end(tail, n)
 	for _, e := range l.Walk(from, to, tail) {
@@ -161,10 +167,21 @@ func (l *list) pop(tail bool, n int) (element []byte, event string) {
 		l.C.Bytes(element)
 	}
 	l.cut(tail, n)
+	return element, popEvent(tail)
+}
+
+func popEvent(tail bool) string {
 	if tail {
-		return element, "rpop"
+		return "rpop"
 	}
-	return element, "lpop"
+	return "lpop"
+}
+
+func pushEvent(tail bool) string {
+	if tail {
+		return "rpush"
+	}
+	return "lpush"
 }
 
 // take pops up to count elements, and saves the list.

@@ -62,3 +62,5 @@ func TestListGoldenBytes(t *testing.T) {
 	m.Do(`RPUSH l head "" x`)
 	require.Contains(t, string(slices.Concat(kvtest.Records(t, m.Store.Image())...)), "\x04\x00head\x00\x00\x01\x00x")
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }

@@ -112,6 +112,16 @@ func (l *list) plainAt(tail bool) int {
 	return l.Blocks.End(tail).Entries
 }
 
+// openEnd opens blocks until an end has n plain elements. It returns false if the command must stop.
+func (l *list) openEnd(tail bool, n int) (going bool) {
+	for l.plainAt(tail) < n {
+		if going := l.openBlock(tail); !going {
+			return false
+		}
+	}
+	return true
+}
+
 // openBlock turns the block next to an end into plain elements. It returns false if the command must stop.
 func (l *list) openBlock(tail bool) (going bool) {
 	c, sealed := l.C, l.Sealed()

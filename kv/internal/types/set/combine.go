@@ -163,28 +163,33 @@ func replySets(b *draft.Combination) {
 	}
 }
 
-// sinterCard implements SINTERCARD numkeys key ... [LIMIT n].
-func sinterCard(c *command.Call) {
-	keys, ok := c.AtLeast(1, 1, "ERR numkeys should be greater than 0")
-	if !ok {
-		return
+// countSets returns a command such as SINTERCARD numkeys key ... [LIMIT n]. The count is exact even with the APPROX of
+// SUNIONCARD, because a merge needs no memory that an estimate could save.
+func countSets(operation draft.Operation) func(*command.Call) {
+	return func(c *command.Call) {
+		keys, ok := c.AtLeast(1, 1, "ERR numkeys should be greater than 0")
+		if !ok {
+			return
+		}
+		if keys > int64(len(c.Args)-2) {
+			c.Fail("ERR Number of keys can't be greater than number of args")
+			return
+		}
+		limit, ok := value.CountLimit(c, 2+int(keys), operation == draft.Union)
+		if ok && !c.Checking() {
+			c.Number(count(openSets(c, operation, c.Args[2:2+keys]), limit))
+		}
 	}
-	if keys > int64(len(c.Args)-2) {
-		c.Fail("ERR Number of keys can't be greater than number of args")
-		return
-	}
-	limit, ok := value.CountLimit(c, 2+int(keys))
-	if !ok || c.Checking() {
-		return
-	}
-	b, n := openSets(c, draft.Intersection, c.Args[2:2+keys]), 0
-	if large(b) {
-		c.Number(b.Count(limit))
-		return
+}
+
+// count returns the number of members of a combination, up to a limit; 0 means no limit.
+func count(b *draft.Combination, limit int64) (n int) {
+	if large(b) || b.Operation == draft.Union { // a search would repeat members
+		return b.Count(limit)
 	}
 	searchSets(b, func([]byte) bool {
 		n++
 		return int64(n) != limit
 	})
-	c.Number(n)
+	return n
 }

@@ -5,6 +5,7 @@ import (
 
 	"diskv/internal/data/seq"
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -20,6 +21,9 @@ var setCommands = command.Group("set", []command.Entry{
 		Run: combineSets(draft.Difference), Reply: command.ManyValues,
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*K*log(M)) for N members of the first of K sets.", Summary: "Return the difference of sets"},
+	{Name: "sdiffcard", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
+		Run: countSets(draft.Difference), Layout: command.Counted, Level: release.SetCounts,
+		Syntax: "#numkeys @key... [LIMIT:#limit]", Since: "8.10.0", Complexity: "That of SDIFF.", Summary: "Count the difference of sets"},
 	{Name: "sdiffstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
 		Run:    combineSets(draft.Difference),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SDIFF.", Summary: "Store the difference of sets"},
@@ -28,18 +32,19 @@ var setCommands = command.Group("set", []command.Entry{
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*K*log(M)) for N members of the smallest of K sets.", Summary: "Return the intersection of sets"},
 	{Name: "sintercard", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
-		Run: sinterCard, Layout: command.Counted,
+		Run: countSets(draft.Intersection), Layout: command.Counted,
 		Syntax: "#numkeys @key... [LIMIT:#limit]", Since: "7.0.0", Complexity: "That of SINTER.", Summary: "Count the intersection of sets"},
 	{Name: "sinterstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "RW update, RO access"},
 		Run:    combineSets(draft.Intersection),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SINTER.", Summary: "Store the intersection of sets"},
-	{Name: "sismember", Arity: 3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: sisMember,
-		Syntax: "@key member", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Report whether a set has a member"},
+	{Name: "sismember", Arity: -3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"),
+		Run: sisMember, OptionsLevel: release.ExistenceOptions,
+		Syntax: "@key member [XX]", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Report whether a set has a member"},
 	{Name: "smembers", Arity: 2, Flags: command.ReadOnly | command.ArityOnly, Keys: command.OneKey("RO access"), Run: smembers, Reply: command.ManyValues,
 		Syntax: "@key", Tips: "nondeterministic_output_order", Since: "1.0.0", Complexity: "O(N)", Summary: "Return all members"},
 	{Name: "smismember", Arity: -3, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO access"), Run: smisMember,
 		Syntax: "@key member...", Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Report which members a set has"},
-	{Name: "smove", Arity: 4, Flags: command.Write | command.Fast | command.Pops | command.ArityOnly, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "RW access delete, RW insert"},
+	{Name: "smove", Arity: 4, Flags: command.Write | command.Fast | command.Pops | command.ArityOnly, Keys: command.MoveKeys,
 		Run: smove, Idle: command.InAnyForm,
 		Syntax: "@source @destination member", Since: "1.0.0", Complexity: "O(log(N))", Summary: "Move a member between sets"},
 	{Name: "spop", Arity: -2, Flags: command.Write | command.Fast | command.Pops, Keys: command.OneKey("RW access delete"),
@@ -58,6 +63,9 @@ var setCommands = command.Group("set", []command.Entry{
 		Run: combineSets(draft.Union), Reply: command.ManyValues,
 		Syntax: "@key...", Tips: "nondeterministic_output_order",
 		Since: "1.0.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Return the union of sets"},
+	{Name: "sunioncard", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
+		Run: countSets(draft.Union), Layout: command.Counted, Level: release.SetCounts,
+		Syntax: "#numkeys @key... [APPROX] [LIMIT:#limit]", Since: "8.10.0", Complexity: "That of SUNION.", Summary: "Count the union of sets"},
 	{Name: "sunionstore", Arity: -3, Flags: command.Write | command.DenyOOM | command.ArityOnly, Keys: command.Keys{First: 1, Last: -1, Step: 1, Use: "OW update, RO access"},
 		Run:    combineSets(draft.Union),
 		Syntax: "@destination @key...", Since: "1.0.0", Complexity: "That of SUNION.", Summary: "Store the union of sets"},
@@ -94,9 +102,18 @@ func srem(c *command.Call) {
 	c.Number(removed)
 }
 
-// sisMember implements SISMEMBER key member.
+// sisMember implements SISMEMBER key member [XX]. With XX an absent key gives -1.
 func sisMember(c *command.Call) {
+	needsKey := len(c.Args) == 4 && command.Is(c.Args[3], "XX")
+	if len(c.Args) > 3 && !needsKey {
+		c.Fail(command.ErrSyntax)
+		return
+	}
 	s := draft.OpenDictionary(c, c.Args[1], keyspace.TypeSet)
+	if needsKey && !s.Existed {
+		c.Number(-1)
+		return
+	}
 	c.Yes(s.Has(c.Args[2]))
 }
 

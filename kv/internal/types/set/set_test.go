@@ -93,3 +93,5 @@ func combineSmallSets(t *testing.T, level release.Level) (prices []int64) {
 	m.Expect("SINTERCARD 2 2 3", ":67", "SINTERCARD 2 2 3 LIMIT 5", ":5")
 	return prices
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"diskv/internal/redis/resp"
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/keyspace"
 	"diskv/kv/internal/value"
@@ -15,6 +16,7 @@ import (
 type boundedIncrement struct {
 	by, lower, upper []byte
 	float, saturate  bool
+	nx, xx           bool
 
 	unit            string // see setOptions
 	given           []byte
@@ -32,6 +34,9 @@ func (o *boundedIncrement) parse(c *command.Call) bool {
 	}
 	for p.More() {
 		switch unit, timed := timeUnit(p.Peek()), o.persist || o.unit != ""; {
+		case !o.nx && !o.xx && (p.Is("NX") || p.Is("XX")) && c.Uses(release.ExistenceOptions):
+			o.nx = command.Is(p.Bytes(), "NX")
+			o.xx = !o.nx
 		case !o.saturate && p.Flag("SATURATE"):
 			o.saturate = true
 		case !timed && !o.onlyIf && p.Flag("PERSIST"):
@@ -88,6 +93,13 @@ func (o *boundedIncrement) operands(c *command.Call) (by, lower, upper *big.Floa
 		}
 	}
 	by, lower, upper = numbers[0], numbers[1], numbers[2]
+	finite := o.float && c.Has(release.FiniteBounds)
+	if finite && o.lower == nil {
+		lower = new(big.Float).Neg(value.LargestFloat())
+	}
+	if finite && o.upper == nil {
+		upper = value.LargestFloat()
+	}
 	switch {
 	case by.IsInf():
 		c.Fail("ERR BYFLOAT increment cannot be Infinity")
@@ -147,7 +159,7 @@ func (o *boundedIncrement) present(c *command.Call, it keyspace.Item, found bool
 	return old, ok
 }
 
-// incrEx implements INCREX key [BYINT n | BYFLOAT x] [LBOUND low] [UBOUND high] [SATURATE]
+// incrEx implements INCREX key [NX | XX] [BYINT n | BYFLOAT x] [LBOUND low] [UBOUND high] [SATURATE]
 // [EX n | PX n | EXAT n | PXAT n | PERSIST] [ENX]. It replies with the value and its change.
 func incrEx(c *command.Call) {
 	var o boundedIncrement
@@ -169,7 +181,7 @@ func incrEx(c *command.Call) {
 	}
 	sum := o.add(old, by)
 	switch below, above := sum.Cmp(lower) < 0, sum.Cmp(upper) > 0; {
-	case (below || above || sum.IsInf()) && !o.saturate:
+	case o.nx && found, o.xx && !found, (below || above || sum.IsInf()) && !o.saturate:
 		o.reply(c, o.text(c, old), []byte("0"))
 		return
 	case below:
@@ -178,9 +190,12 @@ func incrEx(c *command.Call) {
 		sum = upper
 	}
 	value, applied := o.text(c, sum), o.text(c, o.add(new(big.Float).Neg(old), sum))
-	if value == nil || applied == nil {
+	switch fails := value == nil || applied == nil; {
+	case fails && o.float && c.Has(release.FiniteBounds):
+		c.Fail("ERR applied increment would be Infinity")
+	case fails:
 		c.Fail("ERR applied increment would overflow")
-	} else if c.Fits(len(value)) {
+	case c.Fits(len(value)):
 		o.store(c, value, it.Expiry(), expiry)
 		o.reply(c, value, applied)
 	}

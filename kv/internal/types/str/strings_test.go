@@ -63,3 +63,5 @@ func TestARememberedCountHasTheSamePriceAndIsNeverStale(t *testing.T) {
 		}
 	}
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }

@@ -119,9 +119,14 @@ func (s *streamDraft) trimAcknowledged(end, most int) int {
 		if len(rows) == most {
 			break
 		}
-		if !needs(groups, stream.Entries.ID(row.Key)) {
-			rows.add(s.C, seq.Entry{Key: row.Key})
+		if needs(groups, stream.Entries.ID(row.Key)) {
+			continue
 		}
+		if s.C.StopsAtChange {
+			s.C.NeedLog()
+			return 0
+		}
+		rows.add(s.C, seq.Entry{Key: row.Key})
 	}
 	s.removeRows(rows)
 	s.length -= len(rows)

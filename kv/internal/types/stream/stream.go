@@ -116,7 +116,7 @@ func (s *streamDraft) entry(id stream.ID) (stream.Entry, bool) {
 }
 
 func (s *streamDraft) extent() stream.Extent {
-	x := stream.Extent{Head: s.head, Length: int64(s.length), Revised: s.C.Has(release.RevisedLag)}
+	x := stream.Extent{Head: s.head, Length: int64(s.length), Revised: s.C.Has(release.RevisedLag), SkipsTrimmed: s.C.Has(release.LagAfterTrims)}
 	if s.length > 0 {
 		x.First = s.entryAt(0).ID
 	}

@@ -174,3 +174,5 @@ func TestClaimKeepsTheIDOfADeletedEntryOnRequest(t *testing.T) {
 		"XACK s g 1-0", ":1")
 	kvtest.CopyOf(t, m.Store)
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }

@@ -104,7 +104,7 @@ func (s *streamDraft) trim(o *trimOptions) int {
 	}
 	switch {
 	case n == 0:
-	case s.C.StopsAtChange:
+	case s.C.StopsAtChange && (o.policy != onlyAcknowledged || !s.C.TriesOnLowDisk()): // a low disk must know whether ACKED removes anything
 		s.C.NeedLog()
 		return 0
 	case o.policy == onlyAcknowledged && o.byID:

@@ -207,7 +207,7 @@ func zinterCard(c *command.Call) {
 	if !ok {
 		return
 	}
-	limit, ok := value.CountLimit(c, next)
+	limit, ok := value.CountLimit(c, next, false)
 	if !ok {
 		return
 	}

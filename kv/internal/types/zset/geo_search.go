@@ -120,7 +120,9 @@ func (q *geoQuery) parseOption(p *value.Options) {
 		q.destination, q.storeDistance = p.Skip(1), true
 	case modern && c.Spec.IsWrite() && p.Flag("STOREDIST"):
 		q.storeDistance = true
-	case !modern, q.area.Corners != nil: // a polygon excludes all other descriptions of an area
+	case !modern:
+		p.Fail(command.ErrSyntax)
+	case q.area.Corners != nil && (!p.Is("BYPOLYGON") || !c.Uses(release.RepeatedPolygons)): // a polygon excludes all other descriptions of an area
 		p.Fail(command.ErrSyntax)
 	case !q.fromPoint && !q.fromMember && !q.circle && !q.area.Box && c.Has(release.GeoPolygons) && p.Takes("BYPOLYGON", 2):
 		p.Check(q.parsePolygon(p.Skip(1)))

@@ -23,11 +23,14 @@ func take(z *draft.SortedSet, last bool, count int64, asArray bool) {
 	}
 	z.InPlace()
 	z.RemoveRanks(from, to)
+	z.Save(popEvent(last))
+}
+
+func popEvent(last bool) string {
 	if last {
-		z.Save("zpopmax")
-	} else {
-		z.Save("zpopmin")
+		return "zpopmax"
 	}
+	return "zpopmin"
 }
 
 var (

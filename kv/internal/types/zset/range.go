@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"diskv/internal/release"
 	"diskv/kv/internal/command"
 	"diskv/kv/internal/draft"
 	"diskv/kv/internal/keyspace"
@@ -22,12 +23,15 @@ const (
 	byName
 )
 
-// memberRange is a parsed range. Only the pair of its unit is set.
+// memberRange is a parsed range. Only the pair of its unit is set. Only ZRANGE has a window or a direction.
 type memberRange struct {
 	unit   rangeUnit
 	ranks  [2]int64
 	orders [2]uint64 // of the first score inside, and of the first one after the range
 	names  [2][]byte // as in the command
+
+	value.Window
+	reverse bool
 }
 
 // parseMemberRange parses the arguments with the lower and the upper bound.
@@ -68,6 +72,9 @@ func locate(z *draft.SortedSet, r memberRange) (from, to int) {
 	case byScore:
 		from, to = z.Below(r.orders[0]), z.Below(r.orders[1])
 	case byName:
+		if isSmallAndMixed(z) {
+			return walkNames(z, &r)
+		}
 		from, to = nameRank(z, r.names[0], '['), nameRank(z, r.names[1], '(')
 	default:
 		from, to = value.IndexRange(r.ranks[0], r.ranks[1], z.Len())
@@ -87,9 +94,50 @@ func nameRank(z *draft.SortedSet, bound []byte, mark byte) int {
 	}
 	return sort.Search(z.Len(), func(rank int) bool {
 		z.C.Spend(len(bound) / 16)
-		order := bytes.Compare(z.AtRank(rank).Member, bound[1:])
-		return order > 0 || order == 0 && bound[0] == mark
+		return !isBefore(z.AtRank(rank).Member, bound, mark)
 	})
+}
+
+// isBefore reports whether [nameRank] counts a member.
+func isBefore(member, bound []byte, mark byte) bool {
+	if bound[0] == '-' || bound[0] == '+' {
+		return bound[0] == '+'
+	}
+	order := bytes.Compare(member, bound[1:])
+	return order < 0 || order == 0 && bound[0] != mark
+}
+
+// isSmallAndMixed reports whether a sorted set has few members, whose names may be out of order because their scores differ.
+func isSmallAndMixed(z *draft.SortedSet) bool {
+	n := z.Len()
+	return z.C.Has(release.WalkedNames) && n > 1 && n <= draft.SmallSortedSet && z.AtRank(0).Score != z.AtRank(n-1).Score
+}
+
+// walkNames is locate for such a set. As in Redis and Valkey, the range begins at the first member within its near bound.
+// It ends at the next one beyond its far bound, unless LIMIT skips that.
+func walkNames(z *draft.SortedSet, r *memberRange) (from, to int) {
+	var afterNear, beforeFar []bool
+	for m := range z.Ranks(0, z.Len(), r.reverse) {
+		z.C.Spend(len(m.Member) / 8)
+		near, far := !isBefore(m.Member, r.names[0], '['), isBefore(m.Member, r.names[1], '(')
+		if r.reverse {
+			near, far = far, near
+		}
+		afterNear, beforeFar = append(afterNear, near), append(beforeFar, far)
+	}
+	n := len(afterNear)
+	from = slices.Index(afterNear, true)
+	if from < 0 || !afterNear[n-1] || !beforeFar[0] || !beforeFar[from] {
+		return 0, 0
+	}
+	to = from + int(min(max(r.Offset, 0), int64(n-from)))
+	for to < n && beforeFar[to] {
+		to++
+	}
+	if r.reverse {
+		return n - to, n - from
+	}
+	return from, to
 }
 
 // zcount returns ZCOUNT or ZLEXCOUNT key min max.
@@ -119,8 +167,8 @@ func zremRange(unit rangeUnit) func(*command.Call) {
 // rangeQuery has the arguments of ZRANGE after its key.
 type rangeQuery struct {
 	memberRange
-	value.Window
-	reverse, withScores bool
+	withScores bool
+	needsKey   bool // an absent key gives null
 }
 
 func parseRangeQuery(c *command.Call, unit rangeUnit, reverse bool) (q rangeQuery, ok bool) {
@@ -133,6 +181,8 @@ func parseRangeQuery(c *command.Call, unit rangeUnit, reverse bool) (q rangeQuer
 		switch {
 		case !c.Spec.IsWrite() && p.Flag("WITHSCORES"):
 			q.withScores = true
+		case !c.Spec.IsWrite() && p.Is("XX") && p.TakeIf(c.Uses(release.ExistenceOptions)):
+			q.needsKey = true
 		case p.Takes("LIMIT", 2):
 			q.Window = p.Window()
 		case unit == byOption && !q.reverse && p.Flag("REV"):
@@ -159,7 +209,9 @@ func parseRangeQuery(c *command.Call, unit rangeUnit, reverse bool) (q rangeQuer
 	case unit != byRank && q.reverse:
 		lower, upper = upper, lower
 	}
-	q.memberRange, ok = parseMemberRange(c, unit, lower, upper)
+	r, ok := parseMemberRange(c, unit, lower, upper)
+	r.Window, r.reverse = q.Window, q.reverse
+	q.memberRange = r
 	return q, ok
 }
 
@@ -171,6 +223,10 @@ func zrange(unit rangeUnit, reverse bool) func(*command.Call) {
 			return
 		}
 		z := draft.OpenSortedSet(c, c.Args[c.Spec.LastKey])
+		if q.needsKey && !z.Existed {
+			c.Null()
+			return
+		}
 		from, to := locate(&z, q.memberRange)
 		if q.unit != byRank {
 			from, to = q.Narrow(from, to, q.reverse)

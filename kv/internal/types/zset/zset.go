@@ -16,6 +16,10 @@ import (
 )
 
 var sortedSetCommands = command.Group("sorted-set", []command.Entry{
+	{Name: "bzmove", Arity: -5, Flags: command.Write | command.DenyOOM | command.Blocking | command.Pops | command.Moves, Keys: moveKeys,
+		Run: bzmove, Reply: command.ManyValues, Shape: command.NullArrays, Elements: keyspace.TypeZSet, Idle: command.InAnyForm, Level: release.BulkMoves,
+		Syntax: "@source @destination (MIN|MAX) %timeout [COUNT:#count]",
+		Since:  "8.12.0", Complexity: "O(log(N)) for each member.", Summary: "ZMOVE that waits for a member"},
 	{Name: "bzmpop", Arity: -5, Flags: command.Write | command.Blocking | command.MovableKeys | command.Pops, Keys: command.Keys{First: 3, Step: 1, Use: "RW access delete"},
 		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Elements: keyspace.TypeZSet, Idle: command.InAnyForm,
 		Syntax: "%timeout #numkeys @key... (MIN|MAX) [COUNT:#count]",
@@ -28,7 +32,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Syntax: "@key... %timeout", Since: "5.0.0", Complexity: "O(log(N))", Summary: "Take the first member, or wait for one"},
 	{Name: "zadd", Arity: -4, Flags: command.Write | command.DenyOOM | command.Fast | command.Feeds, Keys: command.OneKey("RW update"),
 		Run: zadd(addOptions{}), Elements: keyspace.TypeZSet, Idle: addsOnCondition, Keeps: command.InAnyForm,
-		Syntax: "@key [NX|XX] [GT|LT] [CH] [INCR] (%score member)...",
+		Syntax: "@key [NX|([XX] [GT|LT])] [CH] [INCR] (%score member)...",
 		Since:  "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Set the scores of members"},
 	{Name: "zcard", Arity: 2, Flags: command.ReadOnly | command.Fast | command.ArityOnly, Keys: command.OneKey("RO"), Run: zcard,
 		Syntax: "@key", Since: "1.2.0", Complexity: "O(1)", Summary: "Count the members"},
@@ -47,7 +51,7 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Syntax: "@key %increment member", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Add a number to a score"},
 	{Name: "zinter", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
 		Run: combineScores(draft.Intersection), Reply: command.ManyValues, Layout: command.Counted, Shape: command.FlatPairs,
-		Syntax: "#numkeys @key... [WEIGHTS:#weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)] [WITHSCORES]",
+		Syntax: "#numkeys @key... [WEIGHTS:%weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)] [WITHSCORES]",
 		Since:  "6.2.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Return the intersection of sorted sets"},
 	{Name: "zintercard", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
 		Run: zinterCard, Layout: command.Counted,
@@ -55,10 +59,18 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Since:  "7.0.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Count the intersection of sorted sets"},
 	{Name: "zinterstore", Arity: -4, Flags: command.Write | command.DenyOOM | command.MovableKeys, Keys: command.Keys{First: 3, Step: 1, Use: "OW update, RO access"},
 		Run: combineScores(draft.Intersection), Layout: command.DestinationFirst,
-		Syntax: "@destination #numkeys @key... [WEIGHTS:#weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)]",
+		Syntax: "@destination #numkeys @key... [WEIGHTS:%weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)]",
 		Since:  "2.0.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Store the intersection of sorted sets"},
 	{Name: "zlexcount", Arity: 4, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"), Run: zcount(byName),
 		Syntax: "@key min max", Since: "2.8.9", Complexity: "O(log(N)^2)", Summary: "Count the members between two names"},
+	{Name: "zmove", Arity: -4, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: moveKeys,
+		Run: zmove, Reply: command.ManyValues, Shape: command.NullArrays, Idle: command.InAnyForm, Level: release.BulkMoves,
+		Syntax: "@source @destination (MIN|MAX|BYSCORE:(%score-min %score-max)) [COUNT:#count]",
+		Since:  "8.12.0", Complexity: "O(log(N)) for each member.", Summary: "Move the first members, the last ones, or a range to another sorted set"},
+	{Name: "zmovemember", Arity: -6, Flags: command.Write | command.DenyOOM | command.Pops | command.Moves, Keys: moveKeys,
+		Run: zmoveMember, Reply: command.ManyValues, Shape: command.NullArrays, Idle: command.InAnyForm, Level: release.BulkMoves,
+		Syntax: "@source @destination [NX|XX] MEMBERS:(#num-members member...)",
+		Since:  "8.12.0", Complexity: "O(log(N)) for each member.", Summary: "Move named members to another sorted set"},
 	{Name: "zmpop", Arity: -4, Flags: command.Write | command.MovableKeys | command.Pops, Keys: command.Keys{First: 2, Step: 1, Use: "RW access delete"},
 		Run: zmpop, Reply: command.ManyValues, Layout: command.Counted, Shape: command.NullArrays, Idle: command.InAnyForm, Refund: refundZMPop,
 		Syntax: "#numkeys @key... (MIN|MAX) [COUNT:#count]",
@@ -76,15 +88,16 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Syntax: "@key [#count [WITHSCORES]]", Tips: "nondeterministic_output",
 		Since: "6.2.0", Complexity: "O(log(N)) for each member.", Summary: "Return random members"},
 	{Name: "zrange", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
-		Run: zrange(byOption, false), Reply: command.ManyValues, Shape: command.FlatPairs,
-		Syntax: "@key start stop [BYSCORE|BYLEX] [REV] [LIMIT:(#offset #count)] [WITHSCORES]",
+		Run: zrange(byOption, false), Reply: command.ManyValues, Shape: command.FlatPairs | command.NullArrays,
+		Syntax: "@key start stop [BYSCORE|BYLEX] [REV] [LIMIT:(#offset #count)] [WITHSCORES] [XX]",
 		Since:  "1.2.0", Complexity: "O(log(N)+M) for M members.", Summary: "Return a range by rank, score or name"},
-	{Name: "zrangebylex", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: zrange(byName, false), Reply: command.ManyValues,
-		Syntax: "@key min max [LIMIT:(#offset #count)]",
+	{Name: "zrangebylex", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
+		Run: zrange(byName, false), Reply: command.ManyValues, Shape: command.NullArrays,
+		Syntax: "@key min max [LIMIT:(#offset #count)] [XX]",
 		Since:  "2.8.9", Complexity: "O(log(N)^2+M) for M members.", Summary: "Return the members between two names"},
 	{Name: "zrangebyscore", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
-		Run: zrange(byScore, false), Reply: command.ManyValues, Shape: command.FlatPairs,
-		Syntax: "@key %min %max [WITHSCORES] [LIMIT:(#offset #count)]",
+		Run: zrange(byScore, false), Reply: command.ManyValues, Shape: command.FlatPairs | command.NullArrays,
+		Syntax: "@key %min %max [WITHSCORES] [XX] [LIMIT:(#offset #count)]",
 		Since:  "1.0.5", Complexity: "O(log(N)+M) for M members.", Summary: "Return the members between two scores"},
 	{Name: "zrangestore", Arity: -5, Flags: command.Write | command.DenyOOM, Keys: command.Keys{First: 1, Last: 2, Step: 1, Use: "OW update, RO access"},
 		Run:    zrange(byOption, false),
@@ -102,13 +115,14 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 	{Name: "zremrangebyscore", Arity: 4, Flags: command.Write, Keys: command.OneKey("RW delete"), Run: zremRange(byScore), Idle: command.InAnyForm,
 		Syntax: "@key %min %max", Since: "1.2.0", Complexity: "O(log(N)) for each member.", Summary: "Remove the members between two scores"},
 	{Name: "zrevrange", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
-		Run: zrange(byRank, true), Reply: command.ManyValues, Shape: command.FlatPairs,
-		Syntax: "@key #start #stop [WITHSCORES]", Since: "1.2.0", Complexity: "O(log(N)+M) for M members.", Summary: "ZRANGE in descending order"},
-	{Name: "zrevrangebylex", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"), Run: zrange(byName, true), Reply: command.ManyValues,
-		Syntax: "@key max min [LIMIT:(#offset #count)]", Since: "2.8.9", Complexity: "O(log(N)^2+M) for M members.", Summary: "ZRANGEBYLEX in descending order"},
+		Run: zrange(byRank, true), Reply: command.ManyValues, Shape: command.FlatPairs | command.NullArrays,
+		Syntax: "@key #start #stop [WITHSCORES] [XX]", Since: "1.2.0", Complexity: "O(log(N)+M) for M members.", Summary: "ZRANGE in descending order"},
+	{Name: "zrevrangebylex", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
+		Run: zrange(byName, true), Reply: command.ManyValues, Shape: command.NullArrays,
+		Syntax: "@key max min [LIMIT:(#offset #count)] [XX]", Since: "2.8.9", Complexity: "O(log(N)^2+M) for M members.", Summary: "ZRANGEBYLEX in descending order"},
 	{Name: "zrevrangebyscore", Arity: -4, Flags: command.ReadOnly, Keys: command.OneKey("RO access"),
-		Run: zrange(byScore, true), Reply: command.ManyValues, Shape: command.FlatPairs,
-		Syntax: "@key %max %min [WITHSCORES] [LIMIT:(#offset #count)]",
+		Run: zrange(byScore, true), Reply: command.ManyValues, Shape: command.FlatPairs | command.NullArrays,
+		Syntax: "@key %max %min [WITHSCORES] [XX] [LIMIT:(#offset #count)]",
 		Since:  "2.2.0", Complexity: "O(log(N)+M) for M members.", Summary: "ZRANGEBYSCORE in descending order"},
 	{Name: "zrevrank", Arity: -3, Flags: command.ReadOnly | command.Fast, Keys: command.OneKey("RO access"),
 		Run: zrank(true), Shape: command.NullArrayWithCount, OptionsLevel: release.RankWithScore,
@@ -120,16 +134,18 @@ var sortedSetCommands = command.Group("sorted-set", []command.Entry{
 		Syntax: "@key member", Since: "1.2.0", Complexity: "O(log(N))", Summary: "Return the score of a member"},
 	{Name: "zunion", Arity: -3, Flags: command.ReadOnly | command.MovableKeys, Keys: command.Keys{First: 2, Step: 1, Use: "RO access"},
 		Run: combineScores(draft.Union), Reply: command.ManyValues, Layout: command.Counted, Shape: command.FlatPairs,
-		Syntax: "#numkeys @key... [WEIGHTS:#weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)] [WITHSCORES]",
+		Syntax: "#numkeys @key... [WEIGHTS:%weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)] [WITHSCORES]",
 		Since:  "6.2.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Return the union of sorted sets"},
 	{Name: "zunionstore", Arity: -4, Flags: command.Write | command.DenyOOM | command.MovableKeys, Keys: command.Keys{First: 3, Step: 1, Use: "OW update, RO access"},
 		Run: combineScores(draft.Union), Layout: command.DestinationFirst,
-		Syntax: "@destination #numkeys @key... [WEIGHTS:#weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)]",
+		Syntax: "@destination #numkeys @key... [WEIGHTS:%weight...] [AGGREGATE:(SUM|MIN|MAX|COUNT)]",
 		Since:  "2.0.0", Complexity: "O(N*log(N)) for N members of all sets.", Summary: "Store the union of sorted sets"},
 })
 
 // scoredBytes is the memory for a [draft.Scored].
 const scoredBytes = 32
+
+const errNXAndXX = "ERR XX and NX options at the same time are not compatible"
 
 // addOptions are the options of ZADD.
 type addOptions struct{ nx, xx, gt, lt, countChanged, increment bool }
@@ -177,7 +193,7 @@ func zadd(preset addOptions) func(*command.Call) {
 		case left == 0 || left%2 != 0:
 			c.Fail(command.ErrSyntax)
 		case o.nx && o.xx:
-			c.Fail("ERR XX and NX options at the same time are not compatible")
+			c.Fail(errNXAndXX)
 		case o.nx && (o.gt || o.lt) || o.gt && o.lt:
 			c.Fail("ERR GT, LT, and/or NX options at the same time are not compatible")
 		case o.increment && left > 2:
@@ -223,9 +239,15 @@ func incrementScore(c *command.Call, o addOptions, m draft.Scored) {
 	}
 }
 
-// setScores executes ZADD without INCR. A repeated member sees its earlier change.
+// setScores executes ZADD without INCR.
 func setScores(c *command.Call, o addOptions, members []draft.Scored) {
-	z, count := draft.OpenSortedSet(c, c.Args[1]), 0
+	z := draft.OpenSortedSet(c, c.Args[1])
+	c.Number(addAll(&z, o, members))
+}
+
+// addAll sets scores, saves the sorted set, and returns the reply of ZADD. A repeated member sees its earlier change.
+func addAll(z *draft.SortedSet, o addOptions, members []draft.Scored) (count int) {
+	c := z.C
 	z.InPlace()
 	if z.WantsBatch(len(members)) {
 		added, moved := z.Apply(z.ScoresOf(members), o.allow)
@@ -233,14 +255,13 @@ func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 			added += moved
 		}
 		z.Save("zadd")
-		c.Number(added)
-		return
+		return added
 	}
 	changes := slices.Grow(make([]draft.ScoreChange, 0, 1), len(members)) // one member needs no allocation
 	places := make(map[string]int, len(members))
 	for _, m := range members {
 		if !c.Spend(work.Entry + len(m.Member)) {
-			return
+			return 0
 		}
 		var change draft.ScoreChange
 		place, repeated := places[string(m.Member)]
@@ -268,7 +289,7 @@ func setScores(c *command.Call, o addOptions, members []draft.Scored) {
 	}
 	z.Change(changes)
 	z.Save("zadd")
-	c.Number(count)
+	return count
 }
 
 // storeScores replaces a key by distinct members, and replies with their number.
@@ -281,17 +302,22 @@ func storeScores(c *command.Call, key []byte, members []draft.Scored, event stri
 
 // zrem implements ZREM key member ...
 func zrem(c *command.Call) {
-	z, seen := draft.OpenSortedSet(c, c.Args[1]), map[string]bool{}
+	z := draft.OpenSortedSet(c, c.Args[1])
+	c.Number(removeAll(&z, c.Args[2:]))
+}
+
+// removeAll removes members, saves the sorted set, and returns the number of those that it had.
+func removeAll(z *draft.SortedSet, members [][]byte) int {
+	c, seen := z.C, map[string]bool{}
 	z.InPlace()
-	if z.Hashed() && z.WantsBatch(len(c.Args)-2) {
-		removed := z.RemoveAll(c.Args[2:])
+	if z.Hashed() && z.WantsBatch(len(members)) {
+		removed := z.RemoveAll(members)
 		z.Save("zrem")
-		c.Number(removed)
-		return
+		return removed
 	}
 	var changes []draft.ScoreChange
-	for i := 2; i < len(c.Args) && c.Going(); i++ {
-		member := c.Args[i]
+	for i := 0; i < len(members) && c.Going(); i++ {
+		member := members[i]
 		if old, found := z.Get(member); found && c.Spend(2*work.Entry+len(member)) && !seen[string(member)] {
 			seen[string(member)] = true
 			changes = append(changes, draft.ScoreChange{Scored: draft.Scored{Member: member}, Old: old, Existed: true})
@@ -299,7 +325,7 @@ func zrem(c *command.Call) {
 	}
 	z.Change(changes)
 	z.Save("zrem")
-	c.Number(len(changes))
+	return len(changes)
 }
 
 // zcard implements ZCARD key.

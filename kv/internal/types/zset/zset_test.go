@@ -125,3 +125,5 @@ func storedEntries(m *kvtest.Machine) (entries seq.Seq) {
 	}
 	return entries
 }
+
+func TestRepliesAreThoseOfNewerServers(t *testing.T) { kvtest.PlayRecordings(t) }
