@@ -20,6 +20,9 @@ var configCommands = container(&kv.Spec{Name: "config", Arity: -2, Flags: kv.Adm
 	Subcommand{Name: "get", Arity: -3, Since: "2.0.0",
 		Syntax: "parameter...", Summary: "Shows settings.", Run: (*Service).configGet, Usage: []string{
 			"GET <pattern>", "    Return parameters matching the glob-like <pattern> and their values."}},
+	Subcommand{Name: "info", Arity: -3, Since: "9.2.0",
+		Syntax: "pattern...", Summary: "Describes settings and their valid values.", Run: (*Service).configInfo, Usage: []string{
+			"INFO <pattern>", "    Describe the parameters matching <pattern>: type, flags, and valid values."}},
 	Subcommand{Name: "set", Arity: -4, Since: "2.0.0",
 		Syntax: "(parameter value)...", Tips: "request_policy:all_nodes response_policy:all_succeeded",
 		Summary: "Changes settings, all of them or none.", Run: (*Service).configSet, Usage: []string{
@@ -32,16 +35,22 @@ var configCommands = container(&kv.Spec{Name: "config", Arity: -2, Flags: kv.Adm
 			"REWRITE", "    Rewrite the configuration file."}},
 )
 
-func (s *Service) configGet(c Conn, args [][]byte) {
+// matching returns the settings that some patterns select, by the names under which they appear.
+func (s *Service) matching(patterns [][]byte) map[string]*setting {
 	found := make(map[string]*setting)
 	for i := range allSettings {
 		p := &allSettings[i]
 		for _, name := range []string{p.name, p.alias} {
-			if shown, ok := p.matches(name, args[2:]); ok && (p.group == nil || p.set != nil || !s.opts.Shardmaster()) {
+			if shown, ok := p.matches(name, patterns); ok && (p.group == nil || p.set != nil || !s.opts.Shardmaster()) {
 				found[shown] = p
 			}
 		}
 	}
+	return found
+}
+
+func (s *Service) configGet(c Conn, args [][]byte) {
+	found := s.matching(args[2:])
 	ofLeader, err := s.catchUpOnSettings(found)
 	if err != nil {
 		c.Reply(resp.AppendError(nil, err.Error()))

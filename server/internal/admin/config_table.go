@@ -95,13 +95,15 @@ var (
 	anySeconds = kv.IntegerSyntax(0, math.MaxInt32)
 )
 
+const errYesOrNo = "argument must be 'yes' or 'no'"
+
 func parseYesNo(text []byte) (value int64, wrong string) {
 	for i, word := range []string{"no", "yes"} {
 		if len(text) == len(word) && strings.EqualFold(string(text), word) {
 			return int64(i), ""
 		}
 	}
-	return 0, "argument must be 'yes' or 'no'"
+	return 0, errYesOrNo
 }
 
 func yesNo(b bool) string {
