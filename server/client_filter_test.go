@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -65,6 +66,27 @@ func TestClientListNamesTheClientsOwnCommand(t *testing.T) {
 			for name, want := range map[string]string{"cmd": step.cmd, "watch": step.watch, "tot-cmds": step.answered} {
 				require.Equal(t, want, clientField(t, line, name), "%s after %s", name, step.line)
 			}
+		}
+	})
+}
+
+func TestTheMemoryOfAClientIncludesWatchesAndSubscriptions(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		g := startOnPort(t)
+		c, observer := g.dial(0), g.dial(0)
+		list := "CLIENT LIST ID " + c.do("CLIENT ID")
+		memory := func() int {
+			n, err := strconv.Atoi(clientField(t, observer.text(list), "tot-mem"))
+			require.NoError(t, err)
+			return n
+		}
+		idle, name := memory(), strings.Repeat("n", 5000)
+		for _, verb := range []string{"WATCH", "SUBSCRIBE"} {
+			c.do(verb + " " + name)
+			require.Greater(t, memory(), idle+len(name), verb)
+			c.do("UN" + verb)
+			require.Equal(t, idle, memory(), verb)
 		}
 	})
 }

@@ -77,7 +77,11 @@ func TestConnectionCommandsOfARealRedis(t *testing.T) {
 					require.NoError(t, p.diskv.SendRaw("CLIENT REPLY OFF\r\n", 0))
 				case len(args) == 2 && args[1] == "HELP":
 					redis, diskv := p.do(args...)
-					assert.ElementsMatch(t, helpTopics(redis), helpTopics(diskv), "%q", args)
+					want := helpTopics(redis)
+					if args[0] == "CONFIG" {
+						want = append(want, "INFO") // of Valkey 9.2
+					}
+					assert.ElementsMatch(t, want, helpTopics(diskv), "%q", args)
 				default:
 					redis, diskv := p.do(args...)
 					assert.Equal(t, alike(redis), alike(diskv), "%q", args)

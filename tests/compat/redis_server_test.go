@@ -343,6 +343,9 @@ func TestCommandsAreDescribedAsByARealRedis(t *testing.T) {
 		if redis.Elems[0].Kind != resp.KindArray {
 			continue // only Redis 8 has it
 		}
+		if string(name.Str) == "sismember" {
+			redis.Elems[0].Elems[1].Int = -3 // Valkey 9.2 has added XX
+		}
 		if described[string(name.Str)] || typeCategory.MatchString(show(diskv.Elems[0].Elems[6])) {
 			assert.Equal(t, description(redis.Elems[0]), description(diskv.Elems[0]))
 		}

@@ -48,6 +48,9 @@ var otherArguments = slices.Concat(
 	strings.Fields("bitop set xadd xreadgroup xtrim zinter zinterstore zunion zunionstore"),
 	// Filters may come in any order, the origin of a search is required, and the types of values are exact.
 	strings.Fields("client|kill client|list geosearch geosearchstore hexpireat hpexpireat zincrby replconf"),
+	// They have the options, and the corrected descriptions, of Valkey 9.2.
+	strings.Fields(`exec move sismember zrange zrangebylex zrangebyscore zrevrange zrevrangebylex zrevrangebyscore
+		expire expireat pexpire pexpireat hexpire hpexpire lcs restore restore-asking zadd`),
 	// A snapshot cannot be cancelled.
 	strings.Fields("bgsave"),
 )

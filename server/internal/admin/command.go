@@ -138,8 +138,6 @@ func appendInfos(dst []byte, specs []*kv.Spec) []byte {
 	return dst
 }
 
-var transactionSpec, _ = kv.Lookup([]byte("diskv.exec"))
-
 // keysOf returns the keys of the command that begins at the third argument, or answers
 // with an error.
 func keysOf(c Conn, args [][]byte) (*kv.Spec, [][]byte) {
@@ -149,7 +147,7 @@ func keysOf(c Conn, args [][]byte) (*kv.Spec, [][]byte) {
 	case !known || len(spec.Subcommands) > 0 && len(cmd) > 1:
 		c.Fail("ERR Invalid command specified")
 		return nil, nil
-	case spec.FirstKey == 0 || spec.KeyUse == "not_key":
+	case spec.FirstKey == 0 && spec.KeyUse == "" || spec.KeyUse == "not_key":
 		c.Fail("ERR The command has no key arguments")
 		return nil, nil
 	case refusal != "":
@@ -157,7 +155,7 @@ func keysOf(c Conn, args [][]byte) (*kv.Spec, [][]byte) {
 		return nil, nil
 	}
 	keys := r.Spec.Keys(cmd)
-	if len(keys) == 0 && !r.Spec.RunsScript() && r.Spec != transactionSpec {
+	if len(keys) == 0 && !r.Spec.RunsScript() && r.Spec.Group != "transactions" {
 		c.Fail("ERR Invalid arguments specified for command")
 		return nil, nil
 	}

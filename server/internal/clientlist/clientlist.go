@@ -35,6 +35,7 @@ type Info struct {
 
 	// Memory in bytes: of a command that has arrived in part, of the transaction, and of unsent replies.
 	PartialBytes, QueuedBytes, UnsentBytes int64
+	NameBytes                              int64 // of the watched keys and the subscriptions
 	BytesIn, BytesOut, Commands            int64
 }
 
@@ -46,7 +47,7 @@ func (i *Info) String() string {
 		i.Channels, i.Patterns, i.ShardChannels, i.Queued, i.Watched) +
 		fmt.Sprintf(" qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=%d rbs=0 rbp=0 obl=0 oll=0 omem=%d tot-mem=%d",
 			i.PartialBytes, max(resp.DefaultBuffer-i.PartialBytes, 0), i.QueuedBytes, i.UnsentBytes,
-			max(resp.DefaultBuffer, i.PartialBytes)+i.QueuedBytes+i.UnsentBytes) +
+			max(resp.DefaultBuffer, i.PartialBytes)+i.QueuedBytes+i.UnsentBytes+i.NameBytes) +
 		fmt.Sprintf(" events=r cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s tot-net-in=%d tot-net-out=%d tot-cmds=%d",
 			cmp.Or(i.LastCommand, "NULL"), i.User, i.TrackingTarget, i.Protocol, i.LibName, i.LibVersion, i.BytesIn, i.BytesOut, i.Commands)
 }

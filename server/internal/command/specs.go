@@ -32,9 +32,13 @@ var (
 // databaseSpec is a wrapper that needs the permission for SELECT.
 var databaseSpec, _ = kv.Lookup([]byte("diskv.db"))
 
-// Exec describes EXEC.
-var Exec = &kv.Spec{Name: "exec", Arity: 1, Flags: kv.Immediate | kv.NoScript | kv.Loading | kv.Stale, Group: "transactions", Since: "1.2.0",
-	Complexity: "Depends on the commands.", Summary: "Executes the commands that were queued, in one go."}
+// Conditions is the command of the store that gets the arguments of EXEC.
+var Conditions, _ = kv.Lookup([]byte("diskv.if"))
+
+// Exec describes EXEC. The flags of Conditions let it find its keys.
+var Exec = &kv.Spec{Name: "exec", Arity: -1, Flags: Conditions.Flags&^(kv.ReadOnly|kv.AnyUser|kv.NoMulti) | kv.Immediate | kv.Loading | kv.Stale,
+	KeyUse: Conditions.KeyUse, Syntax: "[" + Conditions.Syntax + "]", Group: "transactions", Since: "1.2.0",
+	Complexity: "Depends on the commands.", Summary: "Executes the commands that were queued, in one go, if all conditions hold."}
 
 // Client describes CLIENT. The handlers add its subcommands.
 var Client = &kv.Spec{Name: "client", Arity: -2, Flags: kv.NoScript | kv.Loading | kv.Stale, Group: "connection", Since: "2.4.0",

@@ -49,7 +49,7 @@ type Pipeline interface {
 	Ask(args [][]byte) resp.Value
 	AskLeader(kv.Purpose, [][]byte) resp.Value
 	PassToLeader(*kv.Spec, [][]byte)
-	Exec()
+	Exec(conditions [][]byte)
 	AwaitShard(*kv.Prepared) route.Destination
 
 	BeginForwarded()

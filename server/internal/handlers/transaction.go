@@ -36,7 +36,7 @@ func discard(c *Client, _ [][]byte) {
 	c.ok()
 }
 
-func exec(c *Client, _ [][]byte) { c.pipeline.Exec() }
+func exec(c *Client, args [][]byte) { c.pipeline.Exec(args[1:]) }
 
 // watch implements WATCH key [key ...]. It requests the token at once, because every later change counts.
 func watch(c *Client, args [][]byte) {

@@ -133,7 +133,7 @@ func (p *Pipeline) passesBatch(cmd *command.Command) bool {
 	case "time":
 		return p.executor.batch.kind >= writes // a query has no moment that a later script could share
 	case "exec":
-		return p.isOneRequest(&p.session.Tx) && !p.member.Node.FullMemory() // the batch may free memory
+		return len(cmd.Args) == 1 && p.isOneRequest(&p.session.Tx) && !p.member.Node.FullMemory() // the batch may free memory
 	}
 	return false
 }

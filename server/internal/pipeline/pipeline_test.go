@@ -92,7 +92,7 @@ func (w *world) Run(spec *kv.Spec, _ [][]byte) {
 	case "multi":
 		w.session.BeginTransaction()
 	case "exec":
-		w.Exec()
+		w.Exec(nil)
 	default:
 		w.replies.Raw([]byte("+PONG\r\n"))
 	}

@@ -138,19 +138,22 @@ func (p *Pipeline) logDenials(tx *session.Transaction) {
 	p.session.InExec = false
 }
 
-// Exec executes the queued commands, and answers EXEC.
-func (p *Pipeline) Exec() {
+// Exec executes the queued commands if some conditions hold, and answers EXEC.
+func (p *Pipeline) Exec(conditions [][]byte) {
 	if !p.session.Tx.Open {
 		p.replies.Fail("ERR EXEC without MULTI") // watched keys stay watched
 		return
 	}
 	err := p.loadTransaction()
+	refusal := p.session.Require(conditions)
 	tx := p.session.Tx
 	p.session.EndTransaction()
-	var refusal string
-	if err != nil {
+	switch {
+	case err != nil:
 		refusal = verdict.Discarded + "IOERR " + err.Error()
-	} else if tx.Has.Subscription && !tx.Failed {
+	case refusal != "":
+		refusal = verdict.Discarded + strings.TrimPrefix(refusal, "ERR ")
+	case tx.Has.Subscription && !tx.Failed:
 		refusal = p.refuseLateSubscription(&tx)
 	}
 	if refusal != "" {
@@ -175,7 +178,7 @@ func (p *Pipeline) Exec() {
 		p.replies.Fail(errAborted)
 	case full:
 		p.replies.Fail(verdict.Discarded + kv.OutOfMemory)
-	case tx.Count == 0 && len(tx.Watched) == 0:
+	case tx.Count == 0 && !tx.MayAbort():
 		p.traceQueue(&tx)
 		p.assemble(&tx, nil)
 	default:
@@ -185,14 +188,14 @@ func (p *Pipeline) Exec() {
 
 // isOneRequest reports whether EXEC only adds a request to the batch, because nothing here depends on its reply.
 func (p *Pipeline) isOneRequest(tx *session.Transaction) bool {
-	plain := tx.Open && !tx.Failed && tx.Count > 0 && len(tx.Watched) == 0
+	plain := tx.Open && !tx.Failed && tx.Count > 0 && !tx.MayAbort()
 	return plain && onlyForStore(tx) && !p.member.Monitors.Any() && !tx.Has.ScriptFlush
 }
 
 // executeAndAssemble has the store execute its commands of a transaction, and then runs the others.
 func (p *Pipeline) executeAndAssemble(tx *session.Transaction) {
-	// Monitors see a script before its commands, unless WATCH may still prevent it.
-	early := len(tx.Watched) == 0 && tx.Has.Script
+	// Monitors see a script before its commands, unless the state may still prevent it.
+	early := !tx.MayAbort() && tx.Has.Script
 	if early {
 		p.traceQueue(tx)
 	}

@@ -41,7 +41,11 @@ type Subscriber struct {
 
 	names  [kinds]map[string]struct{}
 	counts [kinds]atomic.Int64
+	bytes  atomic.Int64 // the memory of its subscriptions
 }
+
+// Bytes returns the memory of the subscriptions. Any goroutine may call it.
+func (s *Subscriber) Bytes() int64 { return s.bytes.Load() }
 
 // Count returns the number of subscriptions of one kind. Any goroutine may call it.
 func (s *Subscriber) Count(kind Kind) int64 { return s.counts[kind].Load() }
@@ -210,6 +214,7 @@ func (b *Broker) add(s *Subscriber, kind Kind, name string) {
 	b.countSubscribers(kind, b.topics[kind][name])
 	s.names[kind][name] = struct{}{}
 	s.counts[kind].Add(1)
+	s.bytes.Add(subscriptionSize(len(name)))
 	b.count(subscriptionSize(len(name)))
 }
 
@@ -233,6 +238,7 @@ func (b *Broker) remove(s *Subscriber, kind Kind, name string) {
 	if len(s.names[kind]) == 0 {
 		s.names[kind] = nil
 	}
+	s.bytes.Add(-subscriptionSize(len(name)))
 	b.count(-subscriptionSize(len(name)))
 	if !s.Subscribed() {
 		b.keeper.track(s)

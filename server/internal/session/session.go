@@ -84,6 +84,7 @@ type Session struct {
 	shown       atomic.Pointer[State]
 	queued      atomic.Int64                         // commands since MULTI, which counts too; 0: no transaction
 	queuedBytes atomic.Int64                         // their memory
+	watchBytes  atomic.Int64                         // the memory of the watched keys
 	editing     atomic.Bool                          // the client awaits the reply to its edit of the users
 	unconfirmed atomic.Pointer[unconfirmedLogin]     // nil unless the login awaits its confirmation
 	last        atomic.Pointer[monitor.CommandStats] // of the last command; nil: none, or an unknown one

@@ -82,6 +82,7 @@ func (s *Session) Info() *clientlist.Info {
 		Redirects: st.Redirects, Tracking: st.Tracking.On, Broadcast: st.Tracking.Broadcast, TrackingTarget: st.Tracking.Redirect(),
 		Channels: s.Subs.Count(pubsub.Channels), Patterns: s.Subs.Count(pubsub.Patterns), ShardChannels: s.Subs.Count(pubsub.ShardChannels),
 		Queued: int(s.queued.Load()) - 1, Watched: len(st.Watches()), QueuedBytes: s.queuedBytes.Load(), Commands: s.Answered.Load(),
+		NameBytes: s.watchBytes.Load() + s.Subs.Bytes(),
 	}
 	s.conn.Describe(i)
 	if last := s.last.Load(); last != nil {

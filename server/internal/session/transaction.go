@@ -25,6 +25,8 @@ type Transaction struct {
 	Has      Contents
 	key      []byte // the first one of these commands
 
+	conditions [][]byte // the DISKV.IF for the arguments of EXEC; nil: none
+
 	Watched []kv.Watched
 	known   map[databaseKey]bool // the same keys
 
@@ -79,7 +81,27 @@ func (tx *Transaction) Args() [][]byte {
 	if len(tx.Watched) > 0 && len(tx.Watched[0].Key) > 0 {
 		key = tx.Watched[0].Key
 	}
-	return kv.TransactionArgs(key, tx.Watched, tx.Queue.forStore())
+	commands := tx.Queue.forStore()
+	if tx.conditions != nil {
+		commands = append([][][]byte{tx.conditions}, commands...)
+	}
+	return kv.TransactionArgs(key, tx.Watched, commands)
+}
+
+// MayAbort reports whether the state can prevent the transaction, by a watched key or a condition.
+func (tx *Transaction) MayAbort() bool { return len(tx.Watched) > 0 || tx.conditions != nil }
+
+// Require gives the open transaction the arguments of its EXEC, unless it is full.
+func (s *Session) Require(conditions [][]byte) (refusal string) {
+	tx := &s.Tx
+	if len(conditions) == 0 {
+		return ""
+	}
+	if tx.bytes+sizeOf(conditions) > s.realm.Limits.Room() {
+		return s.realm.Limits.TransactionTooLarge()
+	}
+	tx.conditions = append(command.Args(command.Conditions.Name), conditions...)
+	return ""
 }
 
 // Share makes the queued commands parts of the result of Args. When those arguments move into their encoding, the queue then
@@ -90,6 +112,9 @@ func (tx *Transaction) Share(args [][]byte) {
 		return
 	}
 	tx.key = nil
+	if tx.conditions != nil {
+		tx.conditions, commands = commands[0], commands[1:]
+	}
 	for place, q := range tx.Queue.All() {
 		if q.Handler == "" {
 			tx.Queue.Replace(place, commands[0])
@@ -142,7 +167,7 @@ func (s *Session) Enqueue(cmd *command.Command, db uint8) (refusal string) {
 	tx.DB = db
 	tx.Selects = tx.Selects || cmd.Spec == command.Select
 	s.queued.Add(1)
-	s.queuedBytes.Store(int64(tx.Memory()))
+	s.queuedBytes.Store(int64(tx.Queue.bytes))
 	return ""
 }
 
@@ -174,6 +199,9 @@ func (s *Session) EndTransaction() {
 	s.Tx = Transaction{}
 	s.queued.Store(0)
 	s.queuedBytes.Store(0)
+	if s.State.watched != nil {
+		s.watchBytes.Store(0)
+	}
 	s.State.watched = nil
 }
 
@@ -211,6 +239,7 @@ func (s *Session) Watch(keys [][]byte, token []byte) (refusal string) {
 	}
 	tx.bytes += size
 	tx.watchBytes = memory
+	s.watchBytes.Store(int64(memory))
 	tx.InShard(shard.Of(keys[0]), s.realm.Router.View().Sharded())
 	if tx.known == nil {
 		tx.known = make(map[databaseKey]bool, len(keys))
