@@ -13,6 +13,7 @@ import (
 	"diskv/internal/redis/tracking"
 	"diskv/internal/state/sizing"
 	"diskv/internal/sys/host"
+	"diskv/internal/sys/loglimit"
 	"diskv/kv"
 	"diskv/replica"
 	"diskv/server/config"
@@ -177,7 +178,7 @@ func (srv *Server) openParts() error {
 	}
 	srv.realm = session.NewRealm(session.Env{
 		Options: srv.opts, Settings: srv.settings, Limits: srv.limits, Users: srv.users, Denials: srv.aclLog, Node: srv.node, Router: srv.router,
-		Memory: srv.memory,
+		Memory: srv.memory, Warn: loglimit.New(srv.node.Logger()).Warn,
 	})
 	srv.pipelines = pipeline.NewMember(pipeline.Env{
 		Node: srv.node, Router: srv.router, Cluster: srv.cluster, Pool: srv.pool, Dispatcher: srv.node.Loop().Dispatcher(),

@@ -314,7 +314,7 @@ func (s *Session) LogIn(commandName []byte, credentials [][]byte) (refusal strin
 	if u == nil {
 		name = "(unknown)" // it may be a password in the wrong place
 	}
-	s.realm.log.Warn("login", "a login has failed: ACL LOG lists these failures", "user", name, "client", s.conn.Addr())
+	s.realm.Warn("login", "a login has failed: ACL LOG lists these failures", "user", name, "client", s.conn.Addr())
 	return errWrongUser
 }
 

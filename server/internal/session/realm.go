@@ -5,7 +5,6 @@ import (
 	"net"
 	"time"
 
-	"diskv/internal/sys/loglimit"
 	"diskv/paxos"
 	"diskv/server/config"
 	"diskv/server/internal/auth"
@@ -45,6 +44,8 @@ type Env struct {
 	Denials  *auth.Log
 	Node     Node
 	Router   interface{ View() *route.View }
+	// Warn logs a warning, at a bounded rate for each event.
+	Warn func(event, message string, args ...any)
 }
 
 // Realm holds what the sessions of one member share. Any goroutine may use it.
@@ -53,12 +54,11 @@ type Realm struct {
 
 	unconfirmed unconfirmedClients
 	visitors    visitors
-	log         *loglimit.Limiter
 }
 
 // NewRealm returns a realm without sessions.
 func NewRealm(env Env) *Realm {
-	return &Realm{Env: env, unconfirmed: unconfirmedClients{added: make(chan struct{}, 1)}, log: loglimit.New(env.Node.Logger())}
+	return &Realm{Env: env, unconfirmed: unconfirmedClients{added: make(chan struct{}, 1)}}
 }
 
 // idStride exceeds the size of every group. The last digit of a client's id is its member.

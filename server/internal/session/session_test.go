@@ -14,6 +14,7 @@ import (
 	"diskv/internal/redis/acl"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/release"
+	"diskv/internal/sys/loglimit"
 	"diskv/kv"
 	"diskv/paxos"
 	"diskv/server/config"
@@ -42,7 +43,6 @@ type world struct {
 func (w *world) Roster() *auth.Roster                   { return w.roster }
 func (w *world) ForClient(<-chan struct{}) *auth.Roster { return w.roster }
 func (w *world) Confirm(<-chan struct{}) bool           { return true }
-func (w *world) Logger() *slog.Logger                   { return slog.New(slog.NewTextHandler(&w.log, nil)) }
 func (w *world) Sync()                                  {}
 func (w *world) Uptime() time.Duration                  { return time.Second }
 func (w *world) Shared() *node.Shared                   { return &node.Shared{Databases: 16} }
@@ -80,6 +80,7 @@ func open(t *testing.T) (*Session, *world) {
 		Options: o, Settings: values, Users: w, Node: w, Router: w, Denials: auth.NewLog(&values.Denials, &new(stats.Traffic).Denied),
 		Limits: limits.New(o, 32<<20), // two queued commands
 		Memory: mempool.New(128<<20, 0),
+		Warn:   loglimit.New(slog.New(slog.NewTextHandler(&w.log, nil))).Warn,
 	})
 	return realm.Open(w, Port{Table: testTable}, false), w
 }
