@@ -32,7 +32,7 @@ func TestBelowTheFloorOnlyStatusAndUpgradeWork(t *testing.T) {
 			require.NotZero(t, status.status)
 			require.Regexp(t, "next: .*"+want, status.stdout)
 			require.Regexp(t, want, do("upgrade", "status").stderr)
-			require.Contains(t, succeeds(t, do("upgrade", "finish")), "the leader raises")
+			require.Contains(t, succeeds(t, do("upgrade", "finish")), "the feature level rises")
 		})
 	}
 }

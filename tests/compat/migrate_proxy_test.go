@@ -60,7 +60,7 @@ func TestMoveThroughTheProxy(t *testing.T) {
 			var status moveStatus
 			require.Eventually(t, func() bool { status = migrate("status"); return status.Proxied == 1 }, patience, 10*time.Millisecond)
 			require.Equal(t, []struct{ Host, Name string }{{"127.0.0.1", "billing"}}, status.Direct)
-			require.Contains(t, status.Next, "give the direct clients a diskvd proxy")
+			require.Contains(t, status.Next, "give each application a diskvd proxy")
 
 			require.NoError(t, direct.ACLSetUser(t.Context(), "late", "on", ">secret", "+ping").Err())
 			late := clientOf(t, &redis.Options{Addr: address, Username: "late", Password: "secret", ReadTimeout: patience})

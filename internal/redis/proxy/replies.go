@@ -145,6 +145,9 @@ func (c *Conn) takeAnswer(cmd *command, reply []byte) {
 	case c.inputEnded && cmd.fallsShort(reply): // the later commands may rely on it
 		c.close()
 		return
+	case c.isRefusedByMove(reply):
+		c.close()
+		return
 	case cmd.committed && isError(reply):
 		c.giveUp("ERR", "the member refuses to repeat the reply of the transaction: "+errorText(reply))
 		return

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -45,9 +46,18 @@ func (m *Members) Redis() relay.Primary { return m.sides.Primary }
 // Settled reports whether new connections belong to the group, and no move can change that.
 func (m *Members) Settled() bool { return !m.sides.Open && !m.Holds() }
 
-// Holds reports whether new connections should wait, because no member has answered yet, or Redis is about to take over.
+// Holds reports whether new connections should wait: for the first answer of a member, for Redis to take over, or for the chosen
+// member to learn that the group has.
 func (m *Members) Holds() bool {
-	return m.cluster == "" && m.now < MaxHold || m.now < m.sides.holdUntil
+	lags := m.Ready() && m.current.move.Primary.Address != "" && m.Redis().Address == ""
+	return m.cluster == "" && m.now < MaxHold || m.now < m.sides.holdUntil || lags
+}
+
+// isRefusedByMove reports whether a reply shows that the group is handing its writes back. The connection should close instead:
+// libraries then send the command again, but the workers of Celery and RQ exit at that error, and BullMQ runs the job twice.
+// A transaction or a script has the code within its error.
+func (c *Conn) isRefusedByMove(reply []byte) bool {
+	return c.members.sides.Open && isError(reply) && bytes.Contains(reply, []byte("READONLY "))
 }
 
 // followSide closes the connections to the group when Redis has taken over.

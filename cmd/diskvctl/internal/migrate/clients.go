@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -40,6 +41,7 @@ func (c Client) String() string {
 // clientList is the reply to CLIENT LIST, without replicas, Sentinels, members and the tool itself.
 type clientList struct {
 	direct, proxied map[string]Client // by id
+	unread          map[string]Client // those of both kinds for which Redis holds replies
 }
 
 func (s *server) clients() (all clientList, _ error) {
@@ -51,7 +53,7 @@ func (s *server) clients() (all clientList, _ error) {
 }
 
 func parseClients(text, own string) clientList {
-	all := clientList{direct: map[string]Client{}, proxied: map[string]Client{}}
+	all := clientList{direct: map[string]Client{}, proxied: map[string]Client{}, unread: map[string]Client{}}
 	var listed []string
 	for line := range strings.Lines(text) {
 		f := map[string]string{}
@@ -66,6 +68,9 @@ func parseClients(text, own string) clientList {
 		}
 		host, _, _ := net.SplitHostPort(f["addr"])
 		all.direct[f["id"]] = Client{Host: host, User: f["user"], Name: f["name"], Library: f["lib-name"]}
+		if info(f).number("obl")+info(f).number("oll") > 0 && !strings.ContainsAny(f["flags"], "PO") {
+			all.unread[f["id"]] = all.direct[f["id"]]
+		}
 	}
 	for _, id := range listed {
 		if c, open := all.direct[id]; open {
@@ -125,4 +130,24 @@ func (m *Move) requireLogins(ctx context.Context, old *server) error {
 		return fmt.Errorf("%s, and applications use that login through a proxy: %s", findings[0].Text, findings[0].Remedy)
 	}
 	return nil
+}
+
+// awaitReplies waits until Redis has sent the replies to the writes before its pause. CLIENT KILL would drop them, and a library
+// would then send those writes again. Reads go on, so it is enough that each client has been without replies once.
+func (m *Move) awaitReplies(ctx context.Context, old *server) error {
+	var unread map[string]Client
+	sent, err := m.out.poll(ctx, lastWrites, func() (bool, error) {
+		now, _ := old.clients() // without the right to CLIENT LIST, nothing is known
+		if unread == nil {
+			unread = now.unread
+		}
+		maps.DeleteFunc(unread, func(id string, c Client) bool { return now.unread[id] != c })
+		return len(unread) == 0, nil
+	})
+	if sent || err != nil {
+		return err
+	}
+	id := slices.Min(slices.Collect(maps.Keys(unread)))
+	return fmt.Errorf("the client %s (%v) has not read its replies within %v, and would lose them: repeat the command, or send %s CLIENT KILL ID %s",
+		id, unread[id], lastWrites, old.address, id)
 }

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"testing"
+	"time"
 
 	"diskv/internal/redis/relay"
 
@@ -23,4 +24,15 @@ id=8 addr=10.0.0.9:8 name= flags=N user=default
 	require.Equal(t, map[string]Client{"6": worker, "7": {Host: "::1", User: "default"}}, all.direct)
 	worker.Connections = 3
 	require.Equal(t, "10.0.0.7, user app, name bull:cQ==, ioredis (3 connections)", worker.String())
+}
+
+func TestASwitchDropsNoReplies(t *testing.T) {
+	w := newWorld(t)
+	w.unreadUntil = w.now + time.Minute
+	end, _ := w.run((*Move).Switch, -1)
+	require.ErrorContains(t, end.err, "CLIENT KILL ID 7")
+	require.True(t, w.redisWrites())
+
+	w.unreadUntil = w.now + lastWrites/2
+	require.Equal(t, "switched", w.must((*Move).Switch).Phase)
 }

@@ -26,7 +26,7 @@ type Status struct {
 }
 
 var nextSteps = map[switchover.Phase]string{
-	switchover.None:      "run diskvctl migrate start URL",
+	switchover.None:      "no move is under way; diskvctl migrate start URL begins one",
 	switchover.Following: "run diskvctl migrate switch",
 	switchover.Switching: "repeat diskvctl migrate switch",
 	switchover.Undoing:   "repeat diskvctl migrate switch, or stay with Redis by diskvctl migrate back",
@@ -73,15 +73,15 @@ func (s *Status) describeFollowing(phase switchover.Phase, own info) {
 	switch state := own["source_state"]; {
 	case phase.Unfinished():
 	case state == "stopped":
-		s.Next = "fix the problem, and repeat diskvctl migrate start"
+		s.Next = "fix the problem, and repeat diskvctl migrate start URL"
 	case phase == switchover.Returned:
 	case state != "streaming":
 		s.Next = "wait for the link: diskvctl migrate start shows its progress, and can name another server"
 	case s.Proxied > 0 && len(s.Direct) == 0:
 	case len(s.Sentinels) > 0:
-		s.Next = "give the direct clients a diskvd proxy or the Sentinel addresses of diskv, and then " + s.Next
+		s.Next = "give each application a diskvd proxy or the Sentinel addresses of diskv, and then " + s.Next
 	default:
-		s.Next = "give the direct clients a diskvd proxy, and then " + s.Next
+		s.Next = "give each application a diskvd proxy, and then " + s.Next
 	}
 }
 

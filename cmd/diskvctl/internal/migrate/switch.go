@@ -73,8 +73,11 @@ func (m *Move) trySwitch(ctx context.Context) error {
 		return fmt.Errorf("%w: see diskvctl migrate status", errOvertaken)
 	}
 	old, i, err := m.visit(ctx, g.Source)
-	if err != nil {
+	if errors.Is(err, errSilent) {
 		return fmt.Errorf("%w, so the group may lack writes: wait for it, or name its successor with diskvctl migrate start", err)
+	}
+	if err != nil {
+		return err
 	}
 	defer old.close()
 	all := g.sentinels().survey(ctx, m.out)
@@ -178,6 +181,9 @@ func (m *Move) demote(ctx context.Context, old *server) (last backlog.Position, 
 	m.Say("%s has paused its writes", old.address)
 	if end, reached, err := m.catchUp(ctx, old, lastWrites); !reached {
 		return last, cmp.Or(err, fmt.Errorf("%w: the group has not reached %v within %v", errMismatch, end, lastWrites))
+	}
+	if err := m.awaitReplies(ctx, old); err != nil {
+		return last, err
 	}
 	// A pause ends by itself, and with the process. Only the offset of a replica stands still.
 	ask := []string{"INFO", "replication"}
@@ -369,7 +375,7 @@ func (m *Move) awaitLink(ctx context.Context, old *server) error {
 	case i["master_sync_in_progress"] == "1":
 		return m.explain(ctx, fmt.Errorf("the full copy for %s has not advanced within --timeout: see its log, and repeat the command", old.address))
 	}
-	return m.explain(ctx, fmt.Errorf("%s gets no link to %s: its log has the cause; --via names another address of the group", old.address, i.primary()))
+	return m.explain(ctx, fmt.Errorf("%s gets no link to %s: its log has the cause, such as a tls-ca-cert-file without the CA of the members; --via names another address of the group", old.address, i.primary()))
 }
 
 // explain replaces the symptom of a link by its cause, if the group knows that.

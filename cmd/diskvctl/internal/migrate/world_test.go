@@ -34,7 +34,8 @@ type world struct {
 	end, fork    backlog.Position
 	pausedUntil  time.Duration
 	runs, forks  byte
-	shownOfRedis info // replaces fields of its INFO
+	unreadUntil  time.Duration // it holds replies for a client
+	shownOfRedis info          // replaces fields of its INFO
 
 	replicaFlags string        // at the Sentinels
 	copyingUntil time.Duration // the replica has no data before
@@ -218,6 +219,10 @@ func (w *world) answer(address string, words []string) (v resp.Value) {
 	case address != oldAddress:
 	case name == "CONFIG REWRITE":
 		w.file = maps.Clone(own)
+	case name == "CLIENT LIST" && w.now < w.unreadUntil:
+		v.Str = []byte("id=7 addr=app:1 flags=N user=app obl=0 oll=3\n")
+	case name == "CLIENT KILL":
+		require.GreaterOrEqual(w.t, w.now, w.unreadUntil, "a client loses replies")
 	case name == "CLIENT PAUSE":
 		w.pausedUntil = w.now + pauseTime
 	case name == "CLIENT UNPAUSE":

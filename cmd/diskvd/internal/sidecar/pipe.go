@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"diskv/internal/redis/resp"
 	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/certs"
+	"diskv/internal/sys/host"
 	"diskv/internal/sys/names"
 	"diskv/internal/sys/respconn"
 )
@@ -151,7 +153,7 @@ func (p *pipe) pass(d *side, link net.Conn, loginReply []byte) {
 	defer context.AfterFunc(d.ctx, func() {
 		p.stopReading()
 		_ = link.SetDeadline(time.Now().Add(lastReplies))
-		_ = p.app.SetWriteDeadline(time.Now().Add(lastReplies + linger))
+		_ = p.app.SetWriteDeadline(time.Now().Add(p.server.opts.Patience))
 	})()
 	var requests sync.WaitGroup
 	requests.Go(func() {
@@ -163,10 +165,15 @@ func (p *pipe) pass(d *side, link net.Conn, loginReply []byte) {
 			_ = link.SetReadDeadline(time.Now().Add(p.server.opts.Patience))
 		}
 	})
-	pour(p.app, bytes.NewReader(loginReply))
-	pour(p.app, link)
+	replies := &unread{app: p.app, raw: host.SocketOf(p.app), credits: p.server.credits}
+	pour(replies, io.MultiReader(bytes.NewReader(loginReply), link))
 	p.stopReading()
 	_ = link.SetWriteDeadline(time.Now())
+	requests.Wait()
+	_ = p.app.SetDeadline(time.Now().Add(p.server.opts.Patience))
+	requests.Go(func() { pour(io.Discard, p.app) }) // an application may read only when it has sent its whole pipeline
+	_ = replies.flush()
+	p.stopReading()
 	requests.Wait()
 }
 
@@ -175,10 +182,16 @@ func pour(to io.Writer, from io.Reader) {
 	_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, pipeBuffer))
 }
 
-// close ends the application's connection behind its last replies.
+// close ends the application's connection behind its last replies. It lingers like a [client].
 func (p *pipe) close() {
 	closeWrite(p.app)
-	_ = p.app.SetReadDeadline(time.Now().Add(linger))
-	pour(io.Discard, p.app)
+	for lingers := 1; ; lingers++ {
+		_ = p.app.SetReadDeadline(time.Now().Add(linger))
+		sent, err := io.Copy(io.Discard, p.app)
+		isBehind := sent > 0 || !host.SocketOf(p.app).Delivered()
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !isBehind || lingers == maxLingers {
+			break
+		}
+	}
 	_ = p.app.Close()
 }

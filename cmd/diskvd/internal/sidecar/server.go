@@ -65,6 +65,7 @@ type Server struct {
 	stopAccepting context.CancelFunc
 	// buffers has the large buffers that no reader uses.
 	buffers chan []byte
+	credits chan struct{} // see [unread]
 
 	mu       sync.Mutex
 	core     *proxy.Proxy
@@ -102,6 +103,7 @@ func New(o Options) *Server {
 	for range largeBuffers {
 		s.buffers <- make([]byte, largeBuffer)
 	}
+	s.credits = make(chan struct{}, o.MaxBuffers/pipeBuffer)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.accepting, s.stopAccepting = context.WithCancel(s.ctx)
 	s.side = s.newSide(relay.Primary{})

@@ -54,6 +54,7 @@ func (s *Server) followSide() {
 
 // direct serves a connection whose side is not certain.
 func (s *Server) direct(socket net.Conn) {
+	defer context.AfterFunc(s.ctx, func() { _ = socket.Close() })()
 	p := &pipe{server: s, app: socket}
 	c, err := s.findSide(p)
 	if c != nil {

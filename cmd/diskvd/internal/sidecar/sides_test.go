@@ -241,3 +241,45 @@ func TestAProxyDoesNotConnectToItself(t *testing.T) {
 		require.Contains(t, r.connect().do("PING"), "the proxy's own address")
 	})
 }
+
+func TestAFrozenGroupClosesConnectionsInsteadOfRefusingWrites(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		m := newMove(t)
+		m.takeOver()
+		m.await("the proxy uses the group", func(s status) bool { return !s.usesRedis })
+		writes := []string{"SET k new", "MULTI;INCR n;EXEC", `EVAL "return redis.call('incr', 'n')" 0`, "LPOP q", "BRPOP q 0"}
+		apps := make([]*app, len(writes))
+		for i := range apps {
+			apps[i] = m.connect()
+			apps[i].check("GET k", "$3 old")
+		}
+		blocked := m.connect()
+		blocked.send("BRPOP q 0")
+		m.awaitBlocked(1)
+
+		m.edit(switchover.Edit{Phase: switchover.Returning})
+		for i, write := range writes {
+			require.Regexp(t, `^(\+(OK|QUEUED)\r\n)*EOF$`, apps[i].do(write), write)
+		}
+		m.edit(switchover.Edit{Phase: switchover.Restoring, At: position(m.Group, "master_replid", "master_repl_offset")})
+		blocked.expect(1, "EOF")
+	})
+}
+
+func TestABusyApplicationGetsItsRepliesAfterTheSwitch(t *testing.T) {
+	t.Parallel()
+	bubble.Test(t, func(t *testing.T) {
+		m := newMove(t)
+		job := strings.Repeat("j", 12<<20)
+		m.redis.Do(0, "RPUSH", "q", job)
+		busy := m.connect()
+		busy.send("LPOP q;INCR n")
+		require.Eventually(t, func() bool { return m.redis.Do(0, "GET", "n") == "1" }, time.Minute, 5*time.Millisecond)
+		m.takeOver()
+		m.await("the proxy uses the group", func(s status) bool { return !s.usesRedis })
+		time.Sleep(2 * (lastReplies + linger))
+		require.Len(t, busy.read(1), len(job)+len("$12582912\r\n\r\n"))
+		busy.expect(2, ":1 EOF")
+	})
+}
