@@ -19,7 +19,7 @@ var ofScripts = []mutation{
 		"known && k.kind == Loaded &&", "known && (k.kind == Loaded || MUTANT) &&",
 		"kv", "TestOnlyTheLoadOfALoadedScriptIsTried"},
 	{"a trial trims a stream", "kv/internal/types/stream/write.go",
-		"case s.C.StopsAtChange:", "case s.C.StopsAtChange && !MUTANT:",
+		"case s.C.StopsAtChange && (", "case s.C.StopsAtChange && !MUTANT && (",
 		"kv", "TestATrimIsTriedWhileItRemovesNothing"},
 	{"a trial draws random numbers", "kv/internal/scripting/chance.go",
 		"case !h.checksTrial || h.neededLog:", "case !h.checksTrial || h.neededLog || MUTANT:",

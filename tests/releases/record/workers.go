@@ -7,9 +7,10 @@ import (
 
 // The jobs of Sidekiq, and the tasks of Celery.
 const (
-	newJob         = `{"jid":"a1","created_at":1800000000000,"enqueued_at":1800000000999}`
+	newJob         = `{"jid":"a1","created_at":1800000000000,"enqueued_at":1800000000009}`
+	quickJob       = `{"jid":"a6","created_at":1800000000000,"enqueued_at":1800000000010}`
 	dueJob         = `{"jid":"a2","created_at":1800000000000,"enqueued_at":1800000001000}`
-	newJobOf7      = `{"jid":"a3","created_at":1800000000.5,"enqueued_at":1800000001.4999}` // Sidekiq 7 writes seconds
+	newJobOf7      = `{"jid":"a3","created_at":1800000000.5,"enqueued_at":1800000000.5099}` // Sidekiq 7 writes seconds
 	dueJobOf7      = `{"jid":"a4","created_at":1800000000.5,"enqueued_at":1800000001.5}`
 	failedJob      = `{"jid":"a5","retry_count":0}`
 	newTask        = `{"headers": {"retries": 0}, "properties": {"delivery_tag": "t1"}}`
@@ -49,12 +50,14 @@ func recordJobLibraries(r *recorder) {
 			{":", "LPUSH queue:default", failedJob},
 			{":", "LPUSH queue:default", dueJob},
 			{":", "LPUSH queue:default", dueJobOf7},
+			{":", "LPUSH queue:default", quickJob},
 			{refusal, "LPUSH queue:default", newJob},
 			{refusal, "LPUSH queue:default", newJobOf7},
 			{refusal, "LPUSH queue:default", `{"created_at":"today"}`},
 			{refusal, "LPUSH other", dueJob},
 
 			{":", "SADD _kombu.binding.celery", "celery"},
+			{":", "SADD _kombu.binding_permanent.celery", "celery"},
 			{"+OK", "SET unacked_mutex", "token"},
 			{":", "HSET unacked t1", newTask},
 			{":", "ZADD unacked_index 1", "t1"},
@@ -72,7 +75,7 @@ func recordJobLibraries(r *recorder) {
 
 // recordDrainReserve lets workers use up their reserve. Their pops are refused first, and later the pushes that are still due.
 func recordDrainReserve(r *recorder) {
-	const longestJob = 1 << 20 // whose fields count
+	const longestJob = 1 << 20 // the end in which its fields count
 	padded := func(size int) string { return text(size-len(failedJob)) + failedJob }
 	draw := func() {
 		for range 4 {
@@ -83,12 +86,13 @@ func recordDrainReserve(r *recorder) {
 	r.do("RPUSH jobs a b c")
 	r.next.MemoryLimit = 1
 	r.expect("_", "BRPOP queue:default 1")
-	r.expect("-OOM", "LPUSH queue:retried", padded(longestJob+1))
+	r.expect("-OOM", "LPUSH queue:retried", failedJob+text(longestJob))
 	r.expect("$", "LMOVE jobs active LEFT RIGHT")
 	r.image()
 
 	draw()
 	r.image()
+	r.expect("-OOM", "LPUSH queue:default", quickJob)
 	r.expect("-OOM", "BRPOP queue:default 1")
 	r.expect("-OOM", "BRPOP celery", "celery\x06\x163", "1")
 	r.expect("*2", "BRPOP jobs 1")
