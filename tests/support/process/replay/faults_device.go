@@ -73,6 +73,9 @@ func (r *run) unmount() (err error) {
 func cutPower(in *injection) {
 	in.describe("power cut; restart after %v", in.Lasts)
 	for _, m := range in.members {
+		_ = m.Signal(syscall.SIGSTOP) // a machine without power tells no client that its disk has failed
+	}
+	for _, m := range in.members {
 		in.disk(m).PowerCut(in.random.Uint64())
 	}
 	process.Kill(in.members...)
