@@ -2,6 +2,8 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"time"
 
 	"diskv/internal/redis/relay"
@@ -60,14 +62,37 @@ func (c *Conn) isRefusedByMove(reply []byte) bool {
 	return c.members.sides.Open && isError(reply) && bytes.Contains(reply, []byte("READONLY "))
 }
 
-// followSide closes the connections to the group when Redis has taken over.
+// leaveSide lets the connection end as soon as it has the replies to all commands that may have run. They may hold jobs, which
+// a group that follows Redis cannot take back.
+func (c *Conn) leaveSide() {
+	c.leavesBy = cmp.Or(c.leavesBy, c.now+c.Patience)
+}
+
+// hasLeftSide reports whether such a connection should close now.
+func (c *Conn) hasLeftSide() bool {
+	return c.leavesBy != 0 && (c.now >= c.leavesBy || !slices.ContainsFunc(c.queue, (*command).mayHaveRun))
+}
+
+// takeDismissal ends a connection that its member has closed on purpose. diskvctl migrate back does that, so during a move the
+// connection first fetches its replies, under a new token.
+func (c *Conn) takeDismissal() {
+	if !c.members.sides.Open || c.closing {
+		c.close()
+		return
+	}
+	c.leaveSide()
+	c.token += "+"
+	c.dropLink()
+}
+
+// followSide ends the connections to the group when Redis has taken over.
 func (p *Proxy) followSide() {
 	if p.redis == p.members.Redis() {
 		return
 	}
 	p.redis = p.members.Redis()
 	for _, c := range p.conns {
-		c.close()
+		c.leaveSide()
 		c.step()
 	}
 }

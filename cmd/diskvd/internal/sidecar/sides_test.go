@@ -283,3 +283,29 @@ func TestABusyApplicationGetsItsRepliesAfterTheSwitch(t *testing.T) {
 		busy.expect(2, ":1 EOF")
 	})
 }
+
+func TestAWorkerGetsItsLastJobOnTheWayBack(t *testing.T) {
+	t.Parallel()
+	for _, killed := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			m := newMove(t)
+			m.takeOver()
+			m.await("the proxy uses the group", func(s status) bool { return !s.usesRedis })
+			worker := m.connect()
+			worker.send("BLPOP q 0")
+			m.awaitBlocked(1)
+			m.gates[0].set(func() { m.gates[0].mute = true })
+			m.Do(0, "RPUSH", "q", "job")
+			m.awaitBlocked(0)
+
+			m.edit(switchover.Edit{Phase: switchover.Returning})
+			m.edit(switchover.Edit{Phase: switchover.Restoring, At: position(m.Group, "master_replid", "master_repl_offset")})
+			m.await("the proxy uses Redis", func(s status) bool { return s.usesRedis })
+			if killed {
+				m.Do(0, "CLIENT", "KILL", "TYPE", "normal")
+			}
+			m.gates[0].cutNow()
+			worker.expect(2, "*2 $1 q $3 job EOF")
+		})
+	}
+}
