@@ -258,7 +258,7 @@ endurance: build ## age a group under a mixed load and faults for DURATION (2m),
 
 compat: sampler $(COMPAT_TOOLS) ## try the users' clients on real processes (needs Debian's redis-tools, redis-server, ruby-sidekiq, php-redis, php-illuminate-queue, php-illuminate-redis, php-symfony-cache, haproxy, chromium, prometheus; Node.js 26; Python 3.14; Java 25; Maven 3.10; micromamba)
 	cd tests/compat && PATH="$(MINIO_DIR)/bin:$$PATH" VALKEY_DIR=$(VALKEY_DIR) REDIS8_DIR=$(REDIS8_DIR) REDIS6_DIR=$(REDIS6_DIR) \
-		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v $(call sample,-of 3) -run '$(RUN)' ./... $(COMPAT_FLAGS)
+		$(PROGRESS) $(GO) test -vet=off -count=1 -timeout 30m -v $(call sample,-of 4) -run '$(RUN)' ./... $(COMPAT_FLAGS)
 
 tools: $(GOLANGCI_DIR) $(COMPAT_TOOLS) $(JAVA_FORMAT_JAR) ## download ahead what make lint, lint-drivers, compat and packages-test install into bin/
 	tests/packages/tools.sh
