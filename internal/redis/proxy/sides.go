@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"diskv/internal/redis/relay"
+	"diskv/internal/redis/verdict"
 )
 
 // During diskvctl migrate, either the group or a Redis takes the commands. Services can then move to the proxy one by one,
@@ -57,9 +58,12 @@ func (m *Members) Holds() bool {
 
 // isRefusedByMove reports whether a reply shows that the group is handing its writes back. The connection should close instead:
 // libraries then send the command again, but the workers of Celery and RQ exit at that error, and BullMQ runs the job twice.
-// A transaction or a script has the code within its error.
+// A transaction or a script has that refusal within its error.
 func (c *Conn) isRefusedByMove(reply []byte) bool {
-	return c.members.sides.Open && isError(reply) && bytes.Contains(reply, []byte("READONLY "))
+	if !c.members.sides.Open || !isError(reply) {
+		return false
+	}
+	return bytes.Contains(reply, []byte(verdict.ReadOnly)) || bytes.Contains(reply, []byte(verdict.ReadOnlyScript))
 }
 
 // leaveSide lets the connection end as soon as it has the replies to all commands that may have run. They may hold jobs, which

@@ -248,12 +248,13 @@ func TestAFrozenGroupClosesConnectionsInsteadOfRefusingWrites(t *testing.T) {
 		m := newMove(t)
 		m.takeOver()
 		m.await("the proxy uses the group", func(s status) bool { return !s.usesRedis })
-		writes := []string{"SET k new", "MULTI;INCR n;EXEC", `EVAL "return redis.call('incr', 'n')" 0`, "LPOP q", "BRPOP q 0"}
+		writes := []string{"SET k new", "MULTI;INCR n;EXEC", `EVAL "return redis.call('incr', 'n')" 0`, `EVAL "#!lua\nreturn 1" 0`, "LPOP q", "BRPOP q 0"}
 		apps := make([]*app, len(writes))
 		for i := range apps {
 			apps[i] = m.connect()
 			apps[i].check("GET k", "$3 old")
 		}
+		apps[0].check(`EVAL "return redis.error_reply('READONLY account')" 0`, "-READONLY account")
 		blocked := m.connect()
 		blocked.send("BRPOP q 0")
 		m.awaitBlocked(1)
