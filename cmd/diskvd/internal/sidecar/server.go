@@ -22,6 +22,7 @@ import (
 	"diskv/internal/redis/verdict"
 	"diskv/internal/sys/certs"
 	"diskv/internal/sys/host"
+	"diskv/internal/sys/loglimit"
 	"diskv/internal/sys/names"
 	"diskv/kv"
 )
@@ -65,7 +66,8 @@ type Server struct {
 	stopAccepting context.CancelFunc
 	// buffers has the large buffers that no reader uses.
 	buffers chan []byte
-	credits chan struct{} // see [unread]
+	credits chan struct{}     // see [unread]
+	sparse  *loglimit.Limiter // logs the failures that each connection may repeat
 
 	mu       sync.Mutex
 	core     *proxy.Proxy
@@ -103,6 +105,7 @@ func New(o Options) *Server {
 	for range largeBuffers {
 		s.buffers <- make([]byte, largeBuffer)
 	}
+	s.sparse = loglimit.New(o.Logger)
 	s.credits = make(chan struct{}, o.MaxBuffers/pipeBuffer)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	s.accepting, s.stopAccepting = context.WithCancel(s.ctx)

@@ -20,13 +20,12 @@ const (
 	freshTimeout = 250 * time.Millisecond
 )
 
-// side is the time in which one server, or the group, takes the commands. The server's lock guards pipes and warned.
+// side is the time in which one server, or the group, takes the commands. The server's lock guards pipes.
 type side struct {
-	redis  relay.Primary   // zero: the group
-	ctx    context.Context //nolint:containedctx // ends its pipes
-	end    context.CancelFunc
-	pipes  map[*pipe]bool
-	warned time.Time // the last time at which the log has named a failure
+	redis relay.Primary   // zero: the group
+	ctx   context.Context //nolint:containedctx // ends its pipes
+	end   context.CancelFunc
+	pipes map[*pipe]bool
 }
 
 func (s *Server) newSide(redis relay.Primary) *side {
@@ -114,12 +113,7 @@ func (s *Server) chooseSide(p *pipe) (*side, *client) {
 
 // refuse logs why a connection gets no link to Redis, and returns the error for the application.
 func (s *Server) refuse(d *side, cause error) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Since(d.warned) >= time.Minute {
-		d.warned = time.Now()
-		s.opts.Logger.Warn("cannot use Redis, so connections are refused: see diskvctl migrate status", "address", d.redis.Address, "error", describe(cause))
-	}
+	s.sparse.Warn("redis", "cannot use Redis, so connections are refused: see diskvctl migrate status", "address", d.redis.Address, "error", describe(cause))
 	return fmt.Errorf("the proxy cannot use the Redis at %s (%s), which takes the commands until the switch: see diskvctl migrate status",
 		d.redis.Address, describe(cause))
 }
